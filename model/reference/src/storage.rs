@@ -98,7 +98,9 @@ impl Storage {
     #[expect(clippy::expect_used, reason = "asserts an invariant")]
     #[track_caller]
     pub fn store_mut(&mut self, id: StoreId) -> &mut Store {
-        self.stores.get_mut(&id).expect("store was freed while in use")
+        let store = self.stores.get_mut(&id).expect("store was freed while in use");
+        store.note_change();
+        store
     }
 
     /// Keeps a part of the history readable until the matching [`Self::unpin`].

@@ -26,6 +26,7 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::ops::{Bound, RangeBounds as _};
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use lookback_protocol::key::{Key, KeyAttribute, KeyRange};
 use lookback_protocol::value::{Item, item_size_bytes};
@@ -86,6 +87,9 @@ pub(crate) struct Store {
     /// Set once the table is deleted. Only pinned data is readable afterwards.
     table_deletion: Option<TableDeletion>,
     pub(super) step_size: super::StepSize,
+    /// Whether the items have passed the check of invariants, and nothing can have changed them since. The simulation
+    /// checks after each step, of which most leave most stores alone. It is atomic only to keep the service `Sync`.
+    are_items_checked: AtomicBool,
 }
 
 impl Store {

@@ -61,6 +61,10 @@ impl Store {
 
     /// Advances each backfill by one step. Returns whether more remains.
     pub(in crate::storage) fn backfill_step(&mut self) -> bool {
+        if self.indexes.iter().all(|index| index.backfill.is_none()) {
+            return false;
+        }
+        self.note_change();
         for index in &mut self.indexes {
             index.copy_items(&self.live_items, self.step_size.items_copied());
         }

@@ -76,6 +76,7 @@ impl Store {
             if !examined_live && !examined_deleted && !forgot_write {
                 return;
             }
+            self.note_change();
         }
     }
 

@@ -1,5 +1,7 @@
 //! The consistency check of one store.
 
+use std::sync::atomic::Ordering::Relaxed;
+
 use lookback_protocol::value::item_size_bytes;
 
 use super::{ItemTotals, Store, latest};
@@ -17,6 +19,19 @@ impl Store {
         let is_live = self.table_deletion.is_none();
         ensure!(*tables == usize::from(is_live), "{id:?} belongs to {tables} tables (live: {is_live})");
         ensure!(self.retention.has_exactly_these_pins(pins), "the pins of {id:?} should be {pins:?}");
+        if !self.are_items_checked.load(Relaxed) {
+            self.check_items(id, is_live)?;
+            self.are_items_checked.store(true, Relaxed);
+        }
+        Ok(())
+    }
+
+    /// Has the next check of invariants read the items again.
+    pub(in crate::storage) fn note_change(&mut self) {
+        *self.are_items_checked.get_mut() = false;
+    }
+
+    fn check_items(&self, id: StoreId, is_live: bool) -> Result<(), InvariantViolation> {
         let mut totals = ItemTotals::default();
         for (key, chain) in &self.live_items {
             let positions = (0..chain.len()).filter_map(|index| Some(chain.get(index)?.at));
@@ -45,5 +60,25 @@ impl Store {
             );
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use super::*;
+    use crate::storage::Storage;
+
+    #[test]
+    fn a_store_that_has_passed_is_checked_again_after_a_change() {
+        let mut storage = Storage::default();
+        let id = storage.add(Store::new(0, 0));
+        let references = || BTreeMap::from([(id, StoreReferences { tables: 1, pins: Vec::new() })]);
+        assert_eq!(storage.check_invariants(references()), Ok(()));
+        storage.store_mut(id).live_totals.add(1);
+        for _ in 0..2 {
+            assert!(storage.check_invariants(references()).is_err());
+        }
     }
 }
