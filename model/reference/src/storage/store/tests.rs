@@ -331,6 +331,8 @@ fn the_invariant_check_detects_a_corrupted_store() {
         let references =
             StoreReferences { tables: 1, pins: vec![crate::storage::Pin::Snapshot(fixture.pin_snapshot())] };
         fixture.store.check_invariants(StoreId(0), &references).unwrap();
+        // `Storage::store_mut` does this before it lends a store.
+        fixture.store.note_change();
         corrupt(&mut fixture);
         fixture.store.check_invariants(StoreId(0), &references).unwrap_err().to_string()
     };
