@@ -135,7 +135,8 @@ impl Search<'_, '_> {
         if still_fails {
             // A fault whose call is no longer made is left out.
             candidate.faults = outcome.struck.map_or(candidate.faults, Faults::Listed);
-            (best.scenario, best.after) = (candidate, outcome.size);
+            best.scenario = candidate;
+            best.after = outcome.size;
         }
         still_fails
     }

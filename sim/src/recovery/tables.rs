@@ -334,7 +334,8 @@ impl Client {
             json!({ "PointInTimeRecoveryEnabled": table.has_recovery, "RecoveryPeriodInDays": period_days });
         let input = json!({ "TableName": table.name, "PointInTimeRecoverySpecification": specification });
         self.call(Operation::UpdateContinuousBackups, &input, &[]).await?;
-        (table.recovery_changed_us, table.changed_us) = (now_us(), now_us());
+        table.recovery_changed_us = now_us();
+        table.changed_us = now_us();
         table.before_writes_us.clear();
         self.describe_recovery(&table).await;
         self.set_table(id, table)

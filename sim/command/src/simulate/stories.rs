@@ -36,7 +36,8 @@ pub fn of(plan: &AnyPlan, result: &Result<Report, String>, command: &str) -> Vec
     stories
 }
 
-/// The story of one finding. A shrunk run may have others, which its original did not have.
+/// The story of `finding` if the workload has noticed it, and otherwise the first story. A shrunk run may have
+/// findings that its original did not have.
 pub fn take(stories: Vec<Story>, finding: &Finding) -> Option<Story> {
     let position = match finding {
         Finding::Broken(promise) => stories.iter().position(|it| it.title == failure(promise).title),
