@@ -3,7 +3,7 @@
 use std::fmt;
 
 use lookback_case_format::knowledge::{self, AnswerKind, ApiSubject, MemberDeviation, RowRuling};
-use lookback_client::access::Access;
+use lookback_client::Operation;
 use lookback_protocol::shape::Kind;
 
 use crate::members::{self, api};
@@ -75,17 +75,19 @@ impl Defect {
         let (operation, path) = (&self.operation, &self.path);
         let of_member = |deviation| {
             let pointer = members::pointer_in_response(&self.operation, &self.path);
-            Some(knowledge::ruling_of_member(&self.operation, &pointer, deviation))
+            Some(knowledge::ruling_of_member((&self.operation).into(), &pointer, deviation))
         };
         let ruling = match self.change {
             Change::Drops => of_member(MemberDeviation::Missing { is_empty: false }),
             Change::Alters => of_member(MemberDeviation::Value),
-            Change::Ignores | Change::Rejects => knowledge::rule_of_request(operation, path).map(RowRuling::Rule),
+            Change::Ignores | Change::Rejects => {
+                knowledge::rule_of_request(operation.into(), path).map(RowRuling::Rule)
+            }
             Change::Swaps => {
                 let found = AnswerKind::Rejected(other_error(path).name());
-                knowledge::ruling_of_error(operation, path, found)
+                knowledge::ruling_of_error(operation.into(), path, found)
             }
-            Change::Forgets => knowledge::rule_of_operation(operation).map(RowRuling::Rule),
+            Change::Forgets => knowledge::rule_of_operation(operation.into()).map(RowRuling::Rule),
         };
         ruling.unwrap_or_else(|| panic!("the table has no row for `{self}`"))
     }
@@ -106,24 +108,24 @@ pub fn all() -> Vec<Defect> {
     for subject in knowledge::subjects() {
         match &subject {
             ApiSubject::Request { operation, path } => {
-                defects.push(Defect::new(Change::Ignores, operation, path));
-                defects.push(Defect::new(Change::Rejects, operation, path));
+                defects.push(Defect::new(Change::Ignores, operation.name(), path));
+                defects.push(Defect::new(Change::Rejects, operation.name(), path));
             }
             ApiSubject::Response { operation, path } => {
-                defects.push(Defect::new(Change::Drops, operation, path));
+                defects.push(Defect::new(Change::Drops, operation.name(), path));
                 // A structure has no value besides those of its members.
-                let shape = members::shape_in_response(operation, path);
+                let shape = members::shape_in_response(operation.name(), path);
                 if !shape.is_some_and(|it| matches!(it.kind, Kind::Structure(_))) {
-                    defects.push(Defect::new(Change::Alters, operation, path));
+                    defects.push(Defect::new(Change::Alters, operation.name(), path));
                 }
             }
             ApiSubject::Error { operation, name } => {
-                defects.push(Defect::new(Change::Swaps, operation, name));
+                defects.push(Defect::new(Change::Swaps, operation.name(), name));
             }
         }
     }
     for operation in api().operations.keys() {
-        if !Access::of(operation).is_read() {
+        if !Operation::from(operation).is_read() {
             defects.push(Defect::new(Change::Forgets, operation, ""));
         }
     }

@@ -4,7 +4,6 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use lookback_client::access::Access;
 use lookback_client::fault::Shutdown;
 use lookback_client::s3::S3Error;
 use lookback_client::wrapper::{Pending, S3Action, S3Reply, S3Request, Wrapper};
@@ -84,8 +83,8 @@ impl Wrapper for Durable {
     fn call<'a>(&'a self, request: &'a Request) -> Pending<'a, RawAnswer> {
         Box::pin(async move {
             let answer = self.model().call(request).await;
-            let is_forgotten = self.forgotten.as_ref() == Some(&request.operation);
-            if is_forgotten || Access::of(&request.operation).is_read() {
+            let is_forgotten = self.forgotten.as_deref() == Some(request.operation.name());
+            if is_forgotten || request.operation.is_read() {
                 self.note_time().await;
             } else {
                 self.note(Event::Call(request.clone()));

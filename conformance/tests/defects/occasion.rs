@@ -6,7 +6,6 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
 
-use lookback_client::access::Access;
 use lookback_client::{Answer, RawAnswer, Request, Target};
 use lookback_launch::unfinished::pending_status;
 use serde_json::{Value, json};
@@ -47,7 +46,7 @@ impl Strikes {
     /// a read which was then repeated.
     pub fn watching(&self) -> Option<Arc<Self>> {
         let (read, _) = self.first.get()?;
-        let is_polled = Access::of(&read.operation).is_read() && self.was_asked_again.load(Ordering::Relaxed);
+        let is_polled = read.operation.is_read() && self.was_asked_again.load(Ordering::Relaxed);
         is_polled.then(|| Arc::new(Self { when: self.when, watch: Some(Watch::of(read.clone())), ..Self::default() }))
     }
 
@@ -87,8 +86,9 @@ impl Occasion {
             create_neighbour(model).await;
         }
         self.look(model).await;
-        let is_other =
-            |(operation, body): &mut (String, Vec<u8>)| *operation != request.operation || *body != request.body;
+        let is_other = |(operation, body): &mut (String, Vec<u8>)| {
+            *operation != request.operation.name() || *body != *request.body
+        };
         self.chances.lock().unwrap().repeated.take_if(is_other);
     }
 
@@ -135,7 +135,7 @@ impl Occasion {
     fn number_of_chance(&self, request: &Request) -> usize {
         let mut chances = self.chances.lock().unwrap();
         if chances.repeated.is_none() {
-            chances.repeated = Some((request.operation.clone(), request.body.clone()));
+            chances.repeated = Some((request.operation.clone().to_string(), request.body.to_vec()));
             chances.count += 1;
         }
         chances.count - 1

@@ -30,13 +30,13 @@ impl Wrapper for Restarted {
         Box::pin(async move {
             let unproved = *self.unproved.lock().unwrap();
             let was_restarted = self.was_restarted.load(Ordering::Relaxed);
-            if unproved.need_restart_before(&request.operation, was_restarted) {
+            if unproved.need_restart_before(request.operation.name(), was_restarted) {
                 let restart = self.service.stop_and_start(Shutdown::Kill).unwrap();
                 restart.await.unwrap();
                 *self.unproved.lock().unwrap() = UnprovedChanges::default();
                 self.was_restarted.store(true, Ordering::Relaxed);
             }
-            self.unproved.lock().unwrap().note_call(&request.operation);
+            self.unproved.lock().unwrap().note_call(request.operation.name());
             self.service.call(request).await
         })
     }

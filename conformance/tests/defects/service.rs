@@ -43,7 +43,7 @@ pub struct Defective {
 impl Defective {
     async fn respond(&self, request: &Request) -> Result<RawAnswer, Unreachable> {
         let (model, change) = (&*self.model, self.defect.change);
-        if request.operation != self.defect.operation || change == Change::Forgets {
+        if request.operation.name() != self.defect.operation || change == Change::Forgets {
             return model.call(request).await;
         }
         if change.is_of_request() {
@@ -70,7 +70,7 @@ impl Defective {
     fn without_member(&self, request: &Request) -> Option<Request> {
         let mut body = parsed(&request.body);
         let mut has_member = false;
-        visit_request(&request.operation, &mut body, &mut |found| {
+        visit_request(request.operation.name(), &mut body, &mut |found| {
             if found.path != self.defect.path {
                 return true;
             }
@@ -81,7 +81,7 @@ impl Defective {
             *found.value = constant;
             true
         });
-        has_member.then(|| Request { body: body.to_string().into_bytes(), ..request.clone() })
+        has_member.then(|| Request { body: body.to_string().into(), ..request.clone() })
     }
 
     /// The changed body of a response, if the defect changes it.
@@ -172,26 +172,26 @@ impl Usage {
     fn note_call(&mut self, request: &Request, answer: &RawAnswer) {
         let operation = &request.operation;
         let is_accepted = answer.status == OK;
-        visit_request(operation, &mut parsed(&request.body), &mut |found| {
+        visit_request(operation.name(), &mut parsed(&request.body), &mut |found| {
             if found.constant().as_ref() != Some(&*found.value) {
-                self.note(Change::Ignores, operation, found.path, is_accepted && !is_empty(found.value));
+                self.note(Change::Ignores, operation.name(), found.path, is_accepted && !is_empty(found.value));
             }
-            self.note(Change::Rejects, operation, found.path, is_accepted);
+            self.note(Change::Rejects, operation.name(), found.path, is_accepted);
             true
         });
         let mut response = parsed(&answer.body);
-        visit_response(operation, &mut response, &mut |found| {
-            self.note(Change::Drops, operation, found.path, !is_empty(found.value));
+        visit_response(operation.name(), &mut response, &mut |found| {
+            self.note(Change::Drops, operation.name(), found.path, !is_empty(found.value));
             if found.can_be_altered() {
-                self.note(Change::Alters, operation, found.path, true);
+                self.note(Change::Alters, operation.name(), found.path, true);
             }
             true
         });
         if let Some(error) = error_of(&response) {
-            self.note(Change::Swaps, operation, error, true);
+            self.note(Change::Swaps, operation.name(), error, true);
         }
         if is_accepted {
-            *self.accepted_counts.entry(operation.clone()).or_default() += 1;
+            *self.accepted_counts.entry(operation.clone().to_string()).or_default() += 1;
         }
         self.call_count += 1;
         self.cost += 1 + (request.body.len() + answer.body.len()) / BYTES_PER_COST;

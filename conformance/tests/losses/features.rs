@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use futures::future::{BoxFuture, ready};
+use lookback_client::Operation;
 use lookback_client::capability::capabilities_used;
 use lookback_client::s3::S3Error;
 use lookback_client::wrapper::{S3Reply, S3Request, Wrapper};
@@ -133,10 +134,10 @@ impl Wrapper for Lacking {
                 });
             }
             let mut request = request.clone();
-            if self.removal.has(EXPIRY) && request.operation == "UpdateTimeToLive" {
+            if self.removal.has(EXPIRY) && request.operation == Operation::UpdateTimeToLive {
                 let mut body: Value = serde_json::from_slice(&request.body).unwrap();
                 body["TimeToLiveSpecification"]["AttributeName"] = json!("unused");
-                request.body = body.to_string().into_bytes();
+                request.body = body.to_string().into();
             }
             // Many emulators have one set of tables for all regions and accounts.
             if self.removal.has(OTHER_CALLERS) {

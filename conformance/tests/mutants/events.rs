@@ -222,7 +222,7 @@ struct Slow(&'static str, Arc<AtomicBool>);
 impl Hooks for Slow {
     async fn call(&self, inner: &dyn Target, request: &Request) -> Result<RawAnswer, Unreachable> {
         let answer = inner.call(request).await;
-        if split_list(self.0).any(|it| it == request.operation) {
+        if split_list(self.0).any(|it| it == request.operation.name()) {
             self.1.store(true, Ordering::Relaxed);
             tokio::time::sleep(Duration::from_millis(50)).await;
             self.1.store(false, Ordering::Relaxed);
@@ -270,7 +270,7 @@ struct Overtaken;
 #[async_trait]
 impl Hooks for Overtaken {
     async fn call(&self, inner: &dyn Target, request: &Request) -> Result<RawAnswer, Unreachable> {
-        if request.operation == EXPORT {
+        if request.operation == EXPORT.into() {
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
         inner.call(request).await

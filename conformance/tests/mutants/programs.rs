@@ -8,6 +8,7 @@ use async_trait::async_trait;
 use libtest_mimic::Trial;
 use lookback_case_format::case::{Case, load};
 use lookback_case_format::corpus::Corpus;
+use lookback_client::Operation;
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
 use lookback_findings::finding::RecoveryPath;
 use lookback_machine::{Feature, ProgramPlan, Script};
@@ -291,7 +292,7 @@ impl Hooks for Overtaken {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
         let answer = inner.call(request).await?;
-        let has_first_won = request.operation == "GetItem" && answer.body.len() > 5000;
+        let has_first_won = request.operation == Operation::GetItem && answer.body.len() > 5000;
         self.0.fetch_add(has_first_won.into(), Ordering::Relaxed);
         Ok(answer)
     }

@@ -95,8 +95,8 @@ async fn respond(State(facade): State<Arc<Facade>>, incoming: Incoming) -> Respo
     let body = Vec::from(to_bytes(body, usize::MAX).await.unwrap());
     let text = |value: &axum::http::HeaderValue| value.to_str().unwrap().to_owned();
     if let Some(target) = head.headers.get("x-amz-target").map(text) {
-        let operation = target.rsplit('.').next().unwrap().to_owned();
-        let request = Request { operation, target: Some(target), body, ..Request::default() };
+        let operation = target.rsplit('.').next().unwrap().into();
+        let request = Request { operation, target: Some(target), body: body.into(), ..Request::default() };
         let answer = facade.target.call(&request).await.unwrap();
         return response(answer.status, &answer.headers, answer.body);
     }
@@ -192,7 +192,7 @@ fn prove(mutants: &[Mutant], corpus: &Corpus) {
     Folder::of_tests(folder.join("whole")).add_helpers().unwrap();
     let is_plain = |it: &&Case| {
         // A pytest file cannot send calls at a set rate.
-        let sends_load = ["$rates", "$burst"].iter().any(|call| it.program().has_call(call));
+        let sends_load = ["$rates", "$burst"].iter().any(|call| it.program().has_call((*call).into()));
         ["", "all"].contains(&wanted) && !it.kind().is_fixed() && it.unspecified.is_none() && !sends_load
     };
     for case in corpus.cases.iter().filter(is_plain).chain(&own_cases()) {

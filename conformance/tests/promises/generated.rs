@@ -291,7 +291,7 @@ impl State {
 #[async_trait]
 impl Hooks for Pair {
     async fn call(&self, _: &dyn Target, request: &Request) -> Result<RawAnswer, Unreachable> {
-        let call = Call::new(request.target.clone(), request.body.clone());
+        let call = Call::new(request.target.clone(), request.body.to_vec());
         let (is_of_copy, leak) = {
             let mut state = self.state.lock().unwrap();
             let mut tables = state.copies.iter();

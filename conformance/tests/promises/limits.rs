@@ -172,7 +172,7 @@ impl Hooks for Limiter {
     async fn call(&self, inner: &dyn Target, request: &Request) -> Result<RawAnswer, Unreachable> {
         tokio::time::sleep(self.settings.latency).await;
         let mut limits = self.settings.limits.iter();
-        let limit = limits.find(|it| split_list(it.0).any(|it| it == request.operation));
+        let limit = limits.find(|it| split_list(it.0).any(|it| it == request.operation.name()));
         let is_accepted = limit.is_none_or(|(operations, rate)| {
             let mut states = self.states.lock().unwrap();
             let now_s = self.started.elapsed().as_secs_f64();

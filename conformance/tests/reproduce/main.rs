@@ -38,8 +38,8 @@ impl Wrapper for Defective {
             let mut answer = self.0.call(request).await?;
             let [input, mut body] =
                 [&request.body, &answer.body].map(|it| serde_json::from_slice::<Value>(it).unwrap_or_default());
-            let restores = self.2.fetch_add(request.operation.starts_with("Restore").into(), Ordering::Relaxed);
-            self.1(&request.operation, &input, restores, &mut body);
+            let restores = self.2.fetch_add(request.operation.name().starts_with("Restore").into(), Ordering::Relaxed);
+            self.1(request.operation.name(), &input, restores, &mut body);
             if body.get("__type").is_some() {
                 answer.status = 400;
             }

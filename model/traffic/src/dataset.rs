@@ -196,16 +196,6 @@ impl Dataset {
         self.ordinary_key(mixed::WRITE_ONCE_KEYS_START)
     }
 
-    /// The key of an item that expires after [`Activity::PutExpiring`].
-    pub(crate) fn expiring_key(&self) -> Map<String, Value> {
-        self.ordinary_key(rounds::EXPIRING_KEYS_START)
-    }
-
-    /// A key that no round writes.
-    pub(crate) fn unused_key(&self) -> Map<String, Value> {
-        self.ordinary_key(mixed::WRITE_ONCE_KEYS_START - 1)
-    }
-
     fn ordinary_key(&self, number: usize) -> Map<String, Value> {
         let schema = self.schema();
         let key = schema.key_item(&schema.ordinary_key(number));

@@ -4,9 +4,7 @@
 //! - [`artefact`] has the call sequences of backups, restores and exports.
 //! - [`dataset`] generates data that storage layers and serialisers tend to get wrong ("hard" data).
 //! - [`program`] generates sequential programs, for comparing two services step by step.
-//! - [`recovery`] generates sequential programs of writes, backups, restores, exports and imports, for the simulation
-//!   and for the cases about situations.
-//! - [`story`] generates the cases in which each key of a small table stands for one way of writing it.
+//! - [`recovery`] generates sequential programs of writes, backups, restores, exports and imports, for the simulation.
 //!
 //! [`Profile::drawn`] implements swarm testing: each seed disables some families of operations and boosts others, which
 //! finds defects that a balanced mix hides. Requests never depend on responses.
@@ -29,6 +27,7 @@ mod op;
 mod page;
 mod profile;
 pub mod program;
+pub mod recovery;
 pub mod rng;
 pub mod shrink;
 pub mod statements;
@@ -38,8 +37,6 @@ mod table;
 
 pub use admin::{AdminOperation, AdminOperationKind, AdminOperations};
 pub use client::Client;
-pub mod recovery;
-pub mod story;
 pub use item::{COUNTER, GROUP, ORDER, VALUE};
 pub use keys::Popularity;
 pub use mix::{Family, Mix};

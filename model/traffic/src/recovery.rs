@@ -5,15 +5,11 @@
 //! tables of earlier ones. The simulation interprets such a [`Program`] step by step, and shrinks it with
 //! [`Program::simplifications`].
 //!
-//! [`Program::crossing`] takes one path through some [situations](situation). The catalogue turns that into a
-//! [`Script`]: a test case that asserts only what the *contract* specifies, which is the set of clauses in
-//! `corpus/clauses`.
+//! [`Program::crossing`] takes one path through some [situations](situation).
 
 mod definition;
 mod generate;
 pub mod races;
-mod script;
-mod shared_waits;
 mod shrink;
 pub mod situation;
 mod state;
@@ -21,8 +17,6 @@ mod step;
 mod timeline;
 
 pub use generate::Programs;
-pub use script::RECOVERY_CLAUSES;
-pub use script::{Origin, Script};
 pub use step::JOB_OPERATIONS;
 pub use step::{Burst, Change, Format, Id, NewTable, Overrides, Place, Scope, Step};
 

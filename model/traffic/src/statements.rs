@@ -40,19 +40,6 @@ pub fn statement(kind: &str, table: &str, item: &Value) -> Option<Value> {
     Some(json!({ "Statement": format!("{start}{table}{end}"), "Parameters": parameters }))
 }
 
-/// The same with literals. The values are numbers, and text without quotes.
-pub(crate) fn literal_statement(kind: &str, table: &str, item: &Value) -> Option<Value> {
-    let mut forms = [&SHORT_UPDATE].into_iter().chain(&FORMS);
-    let (_, start, end, names) = forms.find(|it| it.0 == kind)?;
-    let mut end = (*end).to_owned();
-    for name in *names {
-        let text = |descriptor| item.get(name)?.get(descriptor)?.as_str();
-        let quoted = text("S").map(|it| format!("'{it}'"));
-        end = end.replacen('?', quoted.as_deref().or(text("N"))?, 1);
-    }
-    Some(json!({ "Statement": format!("{start}{table}{end}") }))
-}
-
 /// The TransactWriteItems that has the effect of a story's request in PartiQL. `None` for any other request.
 pub fn without_statements(input: &Value) -> Option<Value> {
     let statements = match input.get("Statements").or(input.get("TransactStatements")) {
@@ -146,14 +133,10 @@ mod tests {
     #[test]
     fn a_statement_with_literals_has_the_effect_of_one_with_parameters() {
         let item = json!({ "pk": { "S": "a/b" }, "sk": { "S": "1" }, "v": { "N": "12" }, "x": { "S": "a" } });
-        for kind in ["Put", "Delete"] {
-            let [literal, plain] =
-                [literal_statement, statement].map(|it| without_statements(&it(kind, "t", &item).unwrap()).unwrap());
-            assert_eq!(literal, plain);
-        }
-        let update = literal_statement("Update", "t", &item).unwrap();
+        let put = json!({ "Statement": "INSERT INTO \"t\" VALUE {'pk': 'a/b', 'sk': '1', 'v': 12, 'x': 'a'}" });
+        assert_eq!(without_statements(&put), without_statements(&statement("Put", "t", &item).unwrap()));
         let text = "UPDATE \"t\" SET x = 'a' WHERE pk = 'a/b' AND sk = '1'";
-        assert_eq!(update, json!({ "Statement": text }));
+        let update = json!({ "Statement": text });
         let members = &without_statements(&update).unwrap()["TransactItems"][0]["Update"];
         assert_eq!(members["UpdateExpression"], "SET x = :x");
         let other = json!({ "Statement": format!("{text} RETURNING ALL OLD *") });

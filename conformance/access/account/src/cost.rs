@@ -206,7 +206,9 @@ impl Meter {
         let injects_capacity_flag = request.body.starts_with(b"{\"")
             && !String::from_utf8_lossy(&request.body).contains("ReturnConsumedCapacity");
         if injects_capacity_flag {
-            request.body.splice(1..1, *br#""ReturnConsumedCapacity":"TOTAL","#);
+            let mut body = request.body.to_vec();
+            body.splice(1..1, *br#""ReturnConsumedCapacity":"TOTAL","#);
+            request.body = body.into();
         }
         let mut answer = self.model.call(&request).await?;
         let mut members: BTreeMap<String, &RawValue> = serde_json::from_slice(&answer.body).unwrap_or_default();
@@ -228,7 +230,7 @@ impl Meter {
 
     /// Charges for a successful call that creates a table, backup, restore, export or import, or updates a table.
     async fn charge_resources(&self, request: &Request, answer: &RawAnswer) {
-        let (charge, price_per_gb) = match request.operation.as_str() {
+        let (charge, price_per_gb) = match request.operation.name() {
             "CreateTable" => (Charge::Tables, 0.0),
             "UpdateTable" => (Charge::Capacity, 0.0),
             "CreateBackup" => (Charge::Backups, 0.0),
@@ -302,7 +304,7 @@ impl lookback_client::wrapper::Wrapper for Meter {
     fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
         Box::pin(async move {
             self.hourly().time.add_call();
-            let answer = match request.operation.as_str() {
+            let answer = match request.operation.name() {
                 "GetItem" | "BatchGetItem" | "TransactGetItems" | "Query" | "Scan" => {
                     self.call_item_operation(request, Charge::Reads, prices::READ_REQUEST_UNIT).await?
                 }

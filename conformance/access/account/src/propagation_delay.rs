@@ -37,7 +37,7 @@ impl lookback_client::wrapper::Wrapper for PropagationDelayTarget {
 
     fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
         Box::pin(async move {
-            let operation = request.operation.as_str();
+            let operation = request.operation.name();
             let is_read = ["Get", "Query", "Scan", "List", "Describe"].iter().any(|it| operation.contains(it));
             // BatchGetItem sets ConsistentRead for each table separately, so it is treated as eventually consistent.
             let is_consistent = operation != "BatchGetItem"

@@ -81,12 +81,12 @@ fn location_pointers(operation: &str) -> Option<(&'static str, &'static str)> {
 /// Whether an export or import cannot be redirected to a folder: its key prefix is missing, is too short, or would mean
 /// something else inside a folder.
 pub fn needs_own_bucket(request: &Request) -> bool {
-    let Some((bucket, prefix)) = location_pointers(&request.operation) else {
+    let Some((bucket, prefix)) = location_pointers(request.operation.name()) else {
         return false;
     };
     let body: Value = serde_json::from_slice(&request.body).unwrap_or_default();
     let text = |pointer| body.pointer(pointer).and_then(Value::as_str).unwrap_or_default();
-    let chars_min = if request.operation == "ImportTable" { 1 } else { EXPORT_PREFIX_CHARS_MIN };
+    let chars_min = if request.operation == "ImportTable".into() { 1 } else { EXPORT_PREFIX_CHARS_MIN };
     text(bucket).starts_with(PREFIX)
         && (text(prefix).chars().count() < chars_min
             || text(prefix).starts_with(['/', '.'])
@@ -162,7 +162,7 @@ impl SharedBucket {
     /// Rewrites an export or import to use the real bucket and prefix. `None` unless the request can be confined to a
     /// folder that exists.
     async fn translate(&self, request: &Request) -> Result<Option<Request>, S3Error> {
-        let Some((bucket_pointer, prefix_pointer)) = location_pointers(&request.operation) else {
+        let Some((bucket_pointer, prefix_pointer)) = location_pointers(request.operation.name()) else {
             return Ok(None);
         };
         let mut body: Value = serde_json::from_slice(&request.body).unwrap_or_default();
@@ -178,7 +178,7 @@ impl SharedBucket {
                 *value = real.into();
             }
         }
-        Ok(Some(Request { body: body.to_string().into_bytes(), ..request.clone() }))
+        Ok(Some(Request { body: body.to_string().into(), ..request.clone() }))
     }
 
     /// Replaces the real bucket and prefix by the requested ones in each export or import description in `value`.
@@ -244,7 +244,7 @@ impl lookback_client::wrapper::Wrapper for SharedBucket {
         Box::pin(async move {
             let translated = self.translate(request).await.map_err(|error| Unreachable::Broken(error.to_string()))?;
             let mut answer = self.inner.call(translated.as_ref().unwrap_or(request)).await?;
-            let has_locations = request.operation.contains("Export") || request.operation.contains("Import");
+            let has_locations = request.operation.is_about_exports() || request.operation.is_about_imports();
             if has_locations
                 && answer.status == 200
                 && let Ok(mut body) = serde_json::from_slice(&answer.body)

@@ -154,7 +154,7 @@ pub fn to_http(request: &Request) -> Option<Request> {
         method: Some(method.to_owned()),
         path: Some(path),
         headers: vec![("content-type".to_owned(), Some(CONTENT_TYPE.to_owned()))],
-        body,
+        body: body.into(),
         ..request.clone()
     })
 }

@@ -1,9 +1,10 @@
-//! Reads the body of a request: which tables it names, and which items it writes.
+//! Reads the items that a request writes.
 //!
 //! Bodies stay JSON, because a case may send a wrong one on purpose. Whatever has an unexpected shape is passed over
 //! here. The guard has a reader of its own in [`reach`](crate::ledger::reach), because it has to stop at what it cannot
 //! read.
 
+use crate::Operation;
 use serde_json::Value;
 
 /// A list in a request that acts on several items.
@@ -89,7 +90,7 @@ pub fn entry_lists(body: &Value) -> Vec<EntryList<'_>> {
 }
 
 /// What a write does to each of its items, in the order of the request. A statement of PartiQL gives nothing.
-pub fn item_writes<'a>(operation: &str, body: &'a Value) -> Vec<ItemWrite<'a>> {
+pub fn item_writes(operation: Operation, body: &Value) -> Vec<ItemWrite<'_>> {
     let mut writes = Vec::new();
     for list in entry_lists(body) {
         let table_of_batch = match list.kind {
@@ -104,7 +105,7 @@ pub fn item_writes<'a>(operation: &str, body: &'a Value) -> Vec<ItemWrite<'a>> {
             }
         }
     }
-    writes.extend(item_write(operation, body, None));
+    writes.extend(item_write(operation.name(), body, None));
     writes
 }
 
@@ -131,20 +132,15 @@ pub fn item_or_key(fields: &Value) -> Option<&Value> {
     fields.get("Item").or(fields.get("Key"))
 }
 
-/// The JSON pointer to the name of the table that an operation creates.
-pub fn created_table_pointer(operation: &str) -> Option<&'static str> {
+/// The JSON pointer to the name of the table that an operation creates, for code that replaces that name.
+pub fn created_table_pointer(operation: Operation) -> Option<&'static str> {
     match operation {
-        "CreateTable" => Some("/TableName"),
-        "RestoreTableFromBackup" | "RestoreTableToPointInTime" => Some("/TargetTableName"),
-        "ImportTable" => Some("/TableCreationParameters/TableName"),
-        "StartRestoreJob" => Some("/Metadata/targetTableName"),
+        Operation::CreateTable => Some("/TableName"),
+        Operation::RestoreTableFromBackup | Operation::RestoreTableToPointInTime => Some("/TargetTableName"),
+        Operation::ImportTable => Some("/TableCreationParameters/TableName"),
+        Operation::Other("StartRestoreJob") => Some("/Metadata/targetTableName"),
         _ => None,
     }
-}
-
-/// The name of the table that a request creates, restores or imports.
-pub fn created_table<'a>(operation: &str, body: &'a Value) -> Option<&'a str> {
-    body.pointer(created_table_pointer(operation)?)?.as_str()
 }
 
 /// The table's name in a name, or in the ARN of a table or of its backup, export, import or index.
@@ -169,7 +165,7 @@ mod tests {
 
     /// The kind and the table of each write, and whether it is in a transaction.
     fn summary<'a>(operation: &str, body: &'a Value) -> Vec<(WriteKind, &'a str, bool)> {
-        let writes = item_writes(operation, body);
+        let writes = item_writes(operation.into(), body);
         assert!(writes.iter().all(|it| *it.item_or_key == key()));
         Vec::from_iter(writes.iter().map(|it| (it.kind, it.table, it.is_in_transaction)))
     }
@@ -214,7 +210,7 @@ mod tests {
             json!({ "RequestItems": [], "TransactItems": {} }),
             json!("text"),
         ] {
-            assert_eq!(item_writes("PutItem", &body), [], "{body}");
+            assert_eq!(item_writes(Operation::PutItem, &body), [], "{body}");
         }
     }
 
@@ -225,14 +221,6 @@ mod tests {
         assert_eq!(lists.len(), 1);
         assert_eq!(lists[0].kind, ListKind::BatchKeys);
         assert_eq!(body.pointer(&lists[0].pointer), Some(&json!([key()])));
-    }
-
-    #[test]
-    fn only_an_operation_that_creates_a_table_names_a_new_one() {
-        let body = json!({ "TableName": "old", "TargetTableName": "new" });
-        assert_eq!(created_table("RestoreTableFromBackup", &body), Some("new"));
-        assert_eq!(created_table("ImportTable", &body), None);
-        assert_eq!(created_table("CreateBackup", &body), None);
     }
 
     #[test]

@@ -78,7 +78,7 @@ fn member_names(shape: &Shape) -> Vec<&str> {
 
 /// The names of the features that a request uses, followed by the name of its operation.
 pub fn capabilities_used(request: &Request) -> impl Iterator<Item = &str> {
-    let operation = request.operation.as_str();
+    let operation = request.operation.name();
     let uses =
         move |feature: &&Feature| feature.operations.contains(&operation) && body_contains(request, feature.marker);
     FEATURES.iter().filter(uses).map(|feature| feature.name).chain([operation])
@@ -87,7 +87,7 @@ pub fn capabilities_used(request: &Request) -> impl Iterator<Item = &str> {
 /// Whether `name` is a member of this request, written as in `CreateTable.TableClass`.
 pub fn is_member_of(name: &str, request: &Request) -> bool {
     name.split_once('.').is_some_and(|(operation, member)| {
-        operation == request.operation && body_contains(request, &format!("\"{member}\":"))
+        operation == request.operation.name() && body_contains(request, &format!("\"{member}\":"))
     })
 }
 

@@ -248,8 +248,8 @@ impl Endpoint {
             // This client waits by advancing the clock, so the server must respond to status polls immediately.
             headers.push((clock::AT_ONCE.to_owned(), "true".to_owned()));
         }
-        let (started, body) = (Instant::now(), Some(request.body.clone()));
-        let call = self.recent_calls.begin(&request.operation);
+        let (started, body) = (Instant::now(), Some(request.body.to_vec()));
+        let call = self.recent_calls.begin(request.operation.name());
         let answer = (self.http.request_or_cut(&method, &url, headers, body, request.cut)).await?;
         let raw = RawAnswer {
             status: answer.status,

@@ -172,7 +172,7 @@ impl Ledger {
                 || (operation.starts_with("Restore") && answer.error() == Some("TableInUseException"))
         });
         let table = text("/TableName").map(|name| table_name(name).to_owned());
-        if let Some(pointer) = created_table_pointer(operation) {
+        if let Some(pointer) = created_table_pointer(operation.into()) {
             match text(pointer).map(|name| Resource::Table(caller, table_name(name).to_owned())) {
                 Some(table) if has_succeeded => {
                     let import = answer.and_then(|it| it.at("/ImportTableDescription/ImportArn")?.as_str());
@@ -210,7 +210,8 @@ impl Ledger {
 
 /// Whether an operation can change what a ledger holds. The others need not be parsed.
 fn is_noted(operation: &str) -> bool {
-    created_table_pointer(operation).is_some() || matches!(operation, "CreateBackup" | "DeleteBackup" | "DeleteTable")
+    created_table_pointer(operation.into()).is_some()
+        || matches!(operation, "CreateBackup" | "DeleteBackup" | "DeleteTable")
 }
 
 /// Whether a table may have this name (API Reference, `TableName`).

@@ -4,14 +4,13 @@
 //! - [`Target::call`] sends one [`Request`] as given, with the idempotency token that an SDK would add ([`tokens`]);
 //!   [`retry::call`] also retries transient failures.
 //! - [`s3`] reads and writes objects.
-//! - `body` reads the tables and the writes of a request, for the runner and the shrinker alike.
+//! - A request's [`Operation`] and [`Input`] say what it is about, and [`body`] which items it writes.
 //! - Every command shares one `ledger` of what its run owns, one `wait`, one pager ([`pagination`]) and one [`retry`]
 //!   policy.
 //!
 //! All requests go through [`transport`], which enforces the [`limits`]. Only the AWS SDK's credential providers use
 //! the SDK's own HTTP client.
 
-pub mod access;
 pub mod account;
 mod answer;
 pub mod aws_backup;
@@ -26,10 +25,12 @@ pub mod environment;
 pub mod fault;
 pub mod http;
 pub mod in_flight;
+mod input;
 pub mod ledger;
 pub mod limits;
 mod link;
 pub mod listing;
+mod operation;
 pub mod pace;
 pub mod pagination;
 pub mod partition;
@@ -54,6 +55,8 @@ pub mod wrapper;
 pub use answer::adapt_headers;
 pub use answer::{Answer, shortened};
 pub use connect::{ConnectError, ConnectOptions};
+pub use input::{Body, IncrementalExport, Input};
 pub use link::ChildLink;
+pub use operation::{Access, Operation};
 pub use rate_limited::RateLimitedTarget;
 pub use target::{Caller, Description, Identities, Need, RawAnswer, Request, Target, Unreachable};

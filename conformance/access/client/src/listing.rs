@@ -51,7 +51,12 @@ impl Listing {
 
     /// An operation whose cursor is `NextToken`.
     pub const fn with_token(operation: &'static str, entries: &'static str) -> Self {
-        Self { operation, entries, cursor: ("NextToken", "NextToken"), request: Request::of }
+        Self {
+            operation,
+            entries,
+            cursor: ("NextToken", "NextToken"),
+            request: |operation, body| Request::of(operation, body),
+        }
     }
 
     /// An operation of AWS Backup.

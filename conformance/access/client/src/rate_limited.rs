@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use crate::Answer;
 use crate::in_flight::InFlight;
 use crate::pace::Pacer;
-use crate::retry::{Backoff, is_read};
+use crate::retry::Backoff;
 use crate::s3::S3Error;
 use crate::target::{Caller, RawAnswer, Request, Target, Unreachable};
 use crate::wrapper::{Pending, S3Reply, S3Request};
@@ -143,11 +143,11 @@ impl RateLimitedTarget {
         loop {
             if !request.keeps_own_pace {
                 let now = Instant::now().into_std();
-                let wait = self.pacer.reserve(request.caller, &request.operation, now);
+                let wait = self.pacer.reserve(request.caller, request.operation.name(), now);
                 tokio::time::sleep(wait).await;
             }
             let raw = match self.call_authenticated(request).await {
-                Err(error) if self.outlasts(&error, is_read(&request.operation), &mut outage).await => {
+                Err(error) if self.outlasts(&error, request.operation.is_read(), &mut outage).await => {
                     continue;
                 }
                 response => response?,
@@ -163,7 +163,7 @@ impl RateLimitedTarget {
             retries += 1;
             self.throttles.fetch_add(1, Ordering::Relaxed);
             let until = Instant::now().into_std() + pause;
-            self.pacer.delay_until(request.caller, &request.operation, until);
+            self.pacer.delay_until(request.caller, request.operation.name(), until);
             tokio::time::sleep(pause).await;
         }
     }
@@ -188,7 +188,7 @@ fn authorization_problem(raw: &RawAnswer) -> Option<String> {
 
 /// Describes an export or import that has failed because the caller's policy denies access to the bucket.
 fn bucket_access_denial(request: &Request, raw: &RawAnswer) -> Option<String> {
-    let pointer = match request.operation.as_str() {
+    let pointer = match request.operation.name() {
         "DescribeExport" => "/ExportDescription/FailureMessage",
         "DescribeImport" => "/ImportTableDescription/FailureMessage",
         _ => return None,

@@ -13,7 +13,7 @@
 
 use std::time::Duration;
 
-use crate::access::Access;
+use crate::Operation;
 use crate::s3::S3Error;
 use crate::wait::is_inert;
 use crate::{Answer, RawAnswer, Request, Target, Unreachable};
@@ -196,14 +196,9 @@ impl Unreachable {
     }
 }
 
-/// Whether an operation changes nothing.
-pub fn is_read(operation: &str) -> bool {
-    Access::of(operation).is_read()
-}
-
 /// Whether a throttle of this operation outlasts the backoff. DescribeLimits is documented to allow one call a minute.
-pub fn is_limited_per_minute(operation: &str) -> bool {
-    operation == "DescribeLimits"
+pub fn is_limited_per_minute(operation: Operation) -> bool {
+    operation == Operation::DescribeLimits
 }
 
 /// Whether a try has failed in a way that leaves open if the request has had its effect.
@@ -260,7 +255,7 @@ pub async fn call_watched(
     let mut backoff = Backoff::default();
     loop {
         let answer = after_lost_connection(send().await, send).await?;
-        let is_hopeless = answer.is_throttle() && is_limited_per_minute(&request.operation);
+        let is_hopeless = answer.is_throttle() && is_limited_per_minute(request.operation);
         if is_hopeless || !backoff.retries(target, &answer).await? {
             return Ok(answer);
         }

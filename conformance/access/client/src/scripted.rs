@@ -51,9 +51,9 @@ impl Target for Scripted {
     }
 
     fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
-        self.operations.lock().unwrap().push(request.operation.clone());
+        self.operations.lock().unwrap().push(request.operation.clone().to_string());
         let body = serde_json::from_slice(&request.body).unwrap_or_default();
-        let reply = self.script.lock().unwrap()(&request.operation, &body);
+        let reply = self.script.lock().unwrap()(request.operation.name(), &body);
         Box::pin(ready(reply.map(|(status, body)| RawAnswer {
             status,
             body: body.to_string().into_bytes(),

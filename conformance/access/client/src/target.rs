@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::fault::{Cut, Shutdown};
 use crate::s3::Buckets;
+use crate::{Body, Input, Operation};
 
 /// A DynamoDB-compatible service.
 pub trait Target: Send + Sync {
@@ -158,12 +159,11 @@ pub enum Caller {
 /// A request exactly as it is to be sent.
 #[derive(Clone, Debug, Default)]
 pub struct Request {
-    /// The operation's name, even if the X-Amz-Target header (`target`) is absent or names another.
-    pub operation: String,
+    /// The operation, even if the X-Amz-Target header (`target`) is absent or names another.
+    pub operation: Operation,
     /// The X-Amz-Target header; `None` sends none.
     pub target: Option<String>,
-    /// The body's bytes.
-    pub body: Vec<u8>,
+    pub body: Body,
     /// Headers to set; `None` removes one.
     pub headers: Vec<(String, Option<String>)>,
     /// Overrides the method POST.
@@ -184,14 +184,21 @@ impl Request {
     pub fn by(self, caller: Caller) -> Self {
         Self { caller, ..self }
     }
+
     /// A well-formed request of an operation.
-    pub fn of(operation: &str, body: &serde_json::Value) -> Self {
-        Self {
-            operation: operation.to_owned(),
-            target: Some(format!("DynamoDB_20120810.{operation}")),
-            body: body.to_string().into_bytes(),
-            ..Self::default()
-        }
+    pub fn of(operation: impl Into<Operation>, body: &serde_json::Value) -> Self {
+        let operation = operation.into();
+        let target = Some(format!("DynamoDB_20120810.{operation}"));
+        Self { operation, target, body: body.to_string().into(), ..Self::default() }
+    }
+
+    pub fn input(&self) -> &Input {
+        self.body.input()
+    }
+
+    /// The name of the table that it creates, restores or imports.
+    pub fn created_table(&self) -> Option<&str> {
+        self.operation.creates_table().then(|| self.input().created_table(self.operation))?
     }
 }
 

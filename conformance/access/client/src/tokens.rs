@@ -11,12 +11,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use serde_json::value::RawValue;
 
-use crate::Request;
+use crate::{Operation, Request};
 
 /// The member of an operation's request that the API model marks as its idempotency token.
-pub fn token_field(operation: &str) -> Option<&'static str> {
+pub fn token_field(operation: Operation) -> Option<&'static str> {
     let api = lookback_protocol::shape::api().ok()?;
-    api.operations.get(operation)?.input.token.as_deref()
+    api.operations.get(operation.name())?.input.token.as_deref()
 }
 
 /// A source of tokens, each of which it gives once.
@@ -47,7 +47,7 @@ impl Tokens {
 
     /// The request as it is to be sent. A body that is no JSON object stays as it is.
     pub fn fill_in<'r>(&self, request: &'r Request) -> Cow<'r, Request> {
-        let Some(field) = token_field(&request.operation) else {
+        let Some(field) = token_field(request.operation) else {
             return Cow::Borrowed(request);
         };
         let Ok(mut members) = serde_json::from_slice::<BTreeMap<String, &RawValue>>(&request.body) else {
@@ -64,7 +64,7 @@ impl Tokens {
                 [start.as_bytes(), rest].concat()
             }
         };
-        Cow::Owned(Request { body, ..request.clone() })
+        Cow::Owned(Request { body: body.into(), ..request.clone() })
     }
 }
 

@@ -85,7 +85,7 @@ impl lookback_client::wrapper::Wrapper for TableWatch {
 
     fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
         Box::pin(async move {
-            if request.operation != "CreateTable" {
+            if request.operation != "CreateTable".into() {
                 return self.target.call(request).await;
             }
             let mut is_settled = self.is_settled.lock().await;

@@ -47,7 +47,7 @@ fn is_pending(status: &str) -> bool {
 /// Examines the work that `poll` describes. The clock is days ahead afterwards, so nothing that was running may be
 /// judged further.
 pub async fn examine(target: &dyn Target, poll: &Request) -> Examination {
-    if !poll.operation.starts_with("Describe") {
+    if !poll.operation.is_describe() {
         return Examination::Unknown;
     }
     let before = describe(target, poll).await;
@@ -64,7 +64,7 @@ pub async fn examine(target: &dyn Target, poll: &Request) -> Examination {
     let Some(after_jump) = describe(target, poll).await else {
         return Examination::Slow;
     };
-    let Some(incident) = incident(&poll.operation, &after_jump) else {
+    let Some(incident) = incident(poll.operation.name(), &after_jump) else {
         return Examination::Slow;
     };
     let mut wait = Wait::new(WATCH_TIME);

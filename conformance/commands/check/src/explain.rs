@@ -23,6 +23,7 @@ use lookback_case_format::case::step::OtherCaller;
 use lookback_case_format::case::{Case, TableSpec};
 use lookback_case_format::corpus::Corpus;
 use lookback_case_format::program::{Action, flattened};
+use lookback_client::Operation::{CreateTable, PutItem};
 use lookback_command::CommandError;
 use lookback_runner::run::{generated_objects, relies_on_transient_status};
 use serde_json::{Map, Value};
@@ -239,7 +240,7 @@ fn write_cleanup(script: &mut ShellScript, case: &Case) {
 fn write_table(script: &mut ShellScript, case: &Case, name: &str, spec: &TableSpec) {
     let table = format!("${{{name}}}");
     script.assign(name, &Value::from(format!("${{case}}-{name}")));
-    script.set_up("CreateTable", &spec.create_body(&table));
+    script.set_up(CreateTable, &spec.create_body(&table));
     script.line(&format!("wait_for_table \"${{{}}}\" ACTIVE 300 >/dev/null", variable(name)));
     for (field, pointer) in
         [("arn", "/Table/TableArn"), ("id", "/Table/TableId"), ("created", "/Table/CreationDateTime")]
@@ -253,7 +254,7 @@ fn write_table(script: &mut ShellScript, case: &Case, name: &str, spec: &TableSp
         script.line("let_pass 6 # until backups can be taken");
     }
     for item in &spec.items {
-        script.set_up("PutItem", &serde_json::json!({ "Item": item, "TableName": table }));
+        script.set_up(PutItem, &serde_json::json!({ "Item": item, "TableName": table }));
     }
     script.line("");
 }

@@ -131,12 +131,12 @@ impl ItemReport {
         let mut text = "reached (sent, accepted):\n".to_owned();
         for (operation, counts) in &self.coverage.operations {
             let CallCounts { sent, accepted } = counts;
-            let parameter_count = self.coverage.parameter_count(operation);
+            let parameter_count = self.coverage.parameter_count(operation.into());
             // A single digit is padded, so that the nouns line up.
             let padding = if parameter_count < 10 { " " } else { "" };
             let parameters = counted(parameter_count, "parameter");
             let _ = write!(text, "  {operation:20} {sent:7} {accepted:7}  {padding}{parameters}");
-            let errors = self.coverage.errors_of(operation);
+            let errors = self.coverage.errors_of(operation.into());
             if !errors.is_empty() {
                 let _ = write!(text, "; {}", errors.join(", "));
             }

@@ -22,7 +22,6 @@ pub mod load;
 pub mod locate;
 pub mod names;
 pub mod operations;
-mod programs;
 pub mod rates;
 pub mod schema;
 mod size;
@@ -41,7 +40,7 @@ use crate::program::{GENERATED, Program, ProgramKind};
 pub use expectation::{Crc, Expectation, OneOrMany, Quantity};
 pub use files::{ExportStep, ObjectStep, ObjectsStep, PutStep};
 
-pub(crate) use fixed::DETOURS;
+pub(crate) use fixed::{DETOURS, MEANWHILE};
 pub use fixed::{ITSELF, ion_line};
 pub use step::{CallStep, ItemsStep, LetStep, PagesStep, Raw, TableStep, WaitStep};
 pub use table::TableSpec;

@@ -45,6 +45,7 @@ pub use weight::{Strictness, Weight};
 use std::sync::LazyLock;
 
 use crate::corpus::{Clause, Corpus, Source};
+use lookback_client::Operation;
 
 /// Something that the API model declares for an operation.
 ///
@@ -53,16 +54,16 @@ use crate::corpus::{Clause, Corpus, Source};
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ApiSubject {
     Request {
-        operation: String,
+        operation: Operation,
         path: String,
     },
     /// The members of an error's body count too, such as `CancellationReasons`.
     Response {
-        operation: String,
+        operation: Operation,
         path: String,
     },
     Error {
-        operation: String,
+        operation: Operation,
         name: String,
     },
 }
@@ -88,10 +89,10 @@ impl RowRuling {
 }
 
 impl ApiSubject {
-    pub fn operation(&self) -> &str {
+    pub fn operation(&self) -> Operation {
         match self {
             Self::Request { operation, .. } | Self::Response { operation, .. } | Self::Error { operation, .. } => {
-                operation
+                *operation
             }
         }
     }

@@ -16,6 +16,7 @@ mod templates;
 use std::collections::BTreeMap;
 
 use lookback_client::Need;
+use lookback_client::Operation::{self, CreateTable, UpdateTimeToLive};
 use lookback_findings::json::Json;
 use lookback_findings::margins::{EXPIRY_WAIT_S_MIN, LAG_WAIT_S, NO_LAG_WAIT_S};
 use lookback_traffic::dataset::{self, Dataset};
@@ -105,7 +106,7 @@ impl Program {
         flattened(&self.steps).into_iter().filter_map(Action::call)
     }
 
-    pub fn has_call(&self, operation: &str) -> bool {
+    pub fn has_call(&self, operation: Operation) -> bool {
         self.calls().any(|it| it.call == operation)
     }
 
@@ -142,7 +143,7 @@ impl Program {
 
     /// Whether it sets a time to live, and lets enough time pass for items to be deleted.
     pub fn waits_for_expiry(&self) -> bool {
-        self.has_call("UpdateTimeToLive")
+        self.has_call(UpdateTimeToLive)
             && (self.waits_s() >= EXPIRY_WAIT_S_MIN || self.calls().any(|it| it.every_s.is_some()))
     }
 
@@ -152,7 +153,7 @@ impl Program {
         let mut now_s = 0.0;
         for step in flattened(&self.steps) {
             now_s += waits_s(std::slice::from_ref(step), LAG_WAIT_S);
-            let token = step.call().and_then(|it| it.input.text("/ClientRequestToken"));
+            let token = step.call().and_then(|it| it.input.text("ClientRequestToken"));
             if token.is_some_and(|it| now_s - *first_sent_s.entry(it).or_insert(now_s) >= TOKEN_LIFE_S) {
                 return true;
             }
@@ -177,8 +178,8 @@ impl Program {
     /// The definitions of the tables that it prepares, creates or imports, in the form of a CreateTable request.
     pub fn table_definitions(&self) -> Vec<Value> {
         let prepared = self.tables.iter().map(|(name, it)| it.create_body(name));
-        let created = self.calls().filter_map(|call| match call.call.as_str() {
-            "CreateTable" => Some(&call.input),
+        let created = self.calls().filter_map(|call| match call.call {
+            CreateTable => Some(&call.input),
             _ => call.input.get("TableCreationParameters"),
         });
         prepared.chain(created.cloned()).collect()

@@ -4,6 +4,10 @@
 
 use std::collections::BTreeSet;
 
+use lookback_client::Operation::{
+    CreateBackup, CreateTable, DescribeBackup, DescribeExport, DescribeImport, DescribeTable, ExportTableToPointInTime,
+    ImportTable, ListBackups, RestoreTableFromBackup, RestoreTableToPointInTime,
+};
 use lookback_client::ledger::created_table_pointer;
 use serde_json::Value;
 
@@ -16,7 +20,7 @@ use lookback_findings::json::Json;
 
 /// Whether a request refers to a variable whose value was taken from a listing of SYSTEM backups.
 fn uses_listed_system_backup(program: &Program, input: &Value) -> bool {
-    let mut listings = program.calls().filter(|it| it.call == "ListBackups");
+    let mut listings = program.calls().filter(|it| it.call == ListBackups);
     listings.any(|list| list.input.is("BackupType", "SYSTEM") && list.bind.keys().any(|name| mentions(input, name)))
 }
 
@@ -25,10 +29,10 @@ fn names_made_by(step: &Action) -> Vec<String> {
     let Some(call) = step.call() else {
         return Vec::new();
     };
-    if call.call.starts_with("Export") {
+    if call.call == ExportTableToPointInTime {
         return call.bind.keys().map(|it| format!("${{{it}}}")).collect();
     }
-    let table = created_table_pointer(&call.call).and_then(|at| call.input.text(at));
+    let table = created_table_pointer(call.call).and_then(|at| call.input.text(at));
     Vec::from_iter(table.map(str::to_owned))
 }
 
@@ -43,7 +47,7 @@ pub fn comparison<'p>(program: &'p Program, id: &StepId) -> Option<&'p Action> {
 /// error.
 pub fn started_by(program: &Program, step: &Action) -> Option<RecoveryPath> {
     let call = step.call().filter(|_| !step.wants_error())?;
-    let starts_job = ["Restore", "Export", "Import"].iter().any(|verb| call.call.starts_with(verb));
+    let starts_job = call.call.is_restore() || matches!(call.call, ExportTableToPointInTime | ImportTable);
     starts_job.then(|| served_by(program, step))?
 }
 
@@ -55,15 +59,15 @@ pub fn served_by(program: &Program, step: &Action) -> Option<RecoveryPath> {
     let (operation, input) = step.request()?;
     // A backup is a SYSTEM backup if the case creates none itself, or takes the ARN from a listing of SYSTEM
     // backups.
-    let is_system = || !program.has_call("CreateBackup") || uses_listed_system_backup(program, input);
+    let is_system = || !program.has_call(CreateBackup) || uses_listed_system_backup(program, input);
     match operation {
-        "ListBackups" if input.is("BackupType", "SYSTEM") => Some(RecoveryPath::SystemBackup),
-        "RestoreTableFromBackup" | "DescribeBackup" if is_system() => Some(RecoveryPath::SystemBackup),
-        "RestoreTableFromBackup" | "DescribeBackup" | "CreateBackup" | "ListBackups" => Some(RecoveryPath::Backup),
-        "RestoreTableToPointInTime" => Some(RecoveryPath::PointInTime),
-        "ExportTableToPointInTime" if input.is("ExportType", "INCREMENTAL_EXPORT") => Some(RecoveryPath::Incremental),
-        "ExportTableToPointInTime" | "DescribeExport" => Some(RecoveryPath::Export),
-        "ImportTable" | "DescribeImport" => Some(RecoveryPath::Import),
+        ListBackups if input.is("BackupType", "SYSTEM") => Some(RecoveryPath::SystemBackup),
+        RestoreTableFromBackup | DescribeBackup if is_system() => Some(RecoveryPath::SystemBackup),
+        RestoreTableFromBackup | DescribeBackup | CreateBackup | ListBackups => Some(RecoveryPath::Backup),
+        RestoreTableToPointInTime => Some(RecoveryPath::PointInTime),
+        ExportTableToPointInTime if input.is("ExportType", "INCREMENTAL_EXPORT") => Some(RecoveryPath::Incremental),
+        ExportTableToPointInTime | DescribeExport => Some(RecoveryPath::Export),
+        ImportTable | DescribeImport => Some(RecoveryPath::Import),
         _ => None,
     }
 }
@@ -89,7 +93,7 @@ pub fn last_started(program: &Program, index: usize) -> Option<RecoveryPath> {
 pub fn of_job_at(program: &Program, index: usize) -> Option<RecoveryPath> {
     let step = program.steps.get(index)?;
     let own = match step.operation() {
-        Some("DescribeExport" | "DescribeTable") => None,
+        Some(DescribeExport | DescribeTable) => None,
         _ if matches!(step, Action::Export(_)) => None,
         _ => served_by(program, step),
     };
@@ -118,7 +122,7 @@ pub fn of_compared_items(program: &Program, index: usize, step: &Action) -> Opti
     let prepared = tables.find(|both| both.iter().any(|it| names.contains(it)));
     names.extend(prepared.iter().flatten().cloned());
     let makes_subject = |earlier: &&Action| {
-        let is_maker = earlier.operation() == Some("CreateTable") || started_by(program, earlier).is_some();
+        let is_maker = earlier.operation() == Some(CreateTable) || started_by(program, earlier).is_some();
         is_maker && names_made_by(earlier).iter().any(|it| names.contains(it))
     };
     let mut earlier = flattened(program.steps.get(..=index)?).into_iter().rev();
@@ -151,9 +155,9 @@ pub fn compares_data(step: &Action) -> bool {
         }
         Action::Call(step) => {
             let mut expectations = step.expect.iter().chain(&step.until);
-            reads_items(&step.call) && expectations.any(|it| mentions_any(it, &ITEM_FIELDS))
+            reads_items(step.call) && expectations.any(|it| mentions_any(it, &ITEM_FIELDS))
         }
-        Action::Pages(step) => reads_items(&step.pages) && step.expect.iter().any(|it| it.body.is_some()),
+        Action::Pages(step) => reads_items(step.pages) && step.expect.iter().any(|it| it.body.is_some()),
         Action::Each(step) => step.steps.iter().any(compares_data),
         _ => false,
     }

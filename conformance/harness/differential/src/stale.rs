@@ -7,9 +7,10 @@
 
 use std::time::Duration;
 
+use lookback_client::Operation::{BatchGetItem, GetItem, Query, Scan};
 use lookback_client::{Answer, Identities, Request, Target};
 use lookback_findings::equality::{items_equal, unmatched};
-use lookback_findings::json::{Json, body_of, child};
+use lookback_findings::json::{Json, child};
 use lookback_in_process::model::Model;
 use serde_json::Value;
 
@@ -54,15 +55,15 @@ struct TableRead {
 impl TableRead {
     /// Empty for an operation that is never eventually consistent.
     fn all_of(read: &Request) -> Vec<Self> {
-        let whole = |pointer: &str| Self { options: body_of(read), pointer: pointer.to_owned() };
+        let whole = |pointer: &str| Self { options: read.body.json(), pointer: pointer.to_owned() };
         let of_batch = |(table, options): (&String, &Value)| Self {
             options: options.clone(),
             pointer: child("/Responses", table),
         };
-        match read.operation.as_str() {
-            "GetItem" => vec![whole("/Item")],
-            "Query" | "Scan" => vec![whole("/Items")],
-            "BatchGetItem" => body_of(read).fields("RequestItems").map(of_batch).collect(),
+        match read.operation {
+            GetItem => vec![whole("/Item")],
+            Query | Scan => vec![whole("/Items")],
+            BatchGetItem => read.body.json().fields("RequestItems").map(of_batch).collect(),
             _ => Vec::new(),
         }
     }
@@ -104,11 +105,11 @@ pub struct ItemStates {
 
 impl ItemStates {
     pub async fn of(identities: &Identities, changes: &[Change], read: &Request) -> Self {
-        let mut input = body_of(read);
+        let mut input = read.body.json();
         for parameter in PAGING {
             input.unset(parameter);
         }
-        let unpaged = Request::of(&read.operation, &input).by(read.caller);
+        let unpaged = Request::of(read.operation, &input).by(read.caller);
         let answers = responses_over_time(identities, changes, &unpaged).await;
         let accepted = answers.into_iter().filter(Answer::is_ok);
         Self { reads: TableRead::all_of(read), responses: accepted.filter_map(|it| it.json).collect() }

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, Once, OnceLock};
 
 use lookback_case_format::program::Program;
+use lookback_client::Operation::{CreateBackup, ListBackups, ListTables};
 use lookback_client::ledger::created_table_pointer;
 use lookback_client::{Request, Target, Unreachable, retry};
 use lookback_findings::finding::Findings;
@@ -25,8 +26,8 @@ const PROBE_TIMEOUTS_MAX: u32 = 2;
 /// resource without a name.
 pub fn may_break_target(program: &Program) -> bool {
     program.calls().any(|call| {
-        let backup = (call.call == "CreateBackup").then_some("/BackupName");
-        let name = created_table_pointer(&call.call).or(backup);
+        let backup = (call.call == CreateBackup).then_some("/BackupName");
+        let name = created_table_pointer(call.call).or(backup);
         let is_unnamed = name.is_some_and(|it| call.input.text(it).is_none());
         call.raw.is_some() || (is_unnamed && (call.observe || call.expects_error()))
     })
@@ -65,7 +66,7 @@ impl Health {
     pub async fn choose_probes(&self, target: &dyn Target) {
         let choose = async || {
             let mut probes = Vec::new();
-            for operation in ["ListTables", "ListBackups"] {
+            for operation in [ListTables, ListBackups] {
                 let request = Request::of(operation, &json!({}));
                 let is_remote = target.describe().url.is_some();
                 if is_remote && retry::call(target, &request).await.is_ok_and(|it| it.is_ok()) {

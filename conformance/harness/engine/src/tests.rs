@@ -77,8 +77,8 @@ impl Wrapper for Service {
             let now_s = Target::now(&self.model).await?;
             let is_rejected = {
                 let mut operations = self.operations.lock().unwrap();
-                operations.push(request.operation.clone());
-                request.operation == self.struck && (self.defect)(&operations, now_s)
+                operations.push(request.operation.to_string());
+                request.operation == self.struck.into() && (self.defect)(&operations, now_s)
             };
             if !is_rejected {
                 return Target::call(&self.model, request).await;

@@ -16,6 +16,7 @@ mod tier;
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use lookback_client::Operation;
 pub use lookback_gate::baseline::table::Damage;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -331,8 +332,8 @@ impl Finding {
     }
 
     /// A valid request was rejected.
-    pub fn rejection(operation: &str, got: impl Into<Got>) -> Self {
-        Self::new(Place::Error, Wanted::Success(operation.into()), got.into())
+    pub fn rejection(operation: Operation, got: impl Into<Got>) -> Self {
+        Self::new(Place::Error, Wanted::Success(operation), got.into())
     }
 
     /// A check that was not made, or items that did not come back, and why.
@@ -379,9 +380,9 @@ impl Finding {
     }
 
     /// The operation that went wrong. A step with generated writes calls several.
-    pub fn operation(&self) -> &str {
+    pub fn operation(&self) -> Operation {
         match (&self.step.kind, self.wanted.operation()) {
-            (StepKind::GeneratedWrites, Some(operation)) => operation,
+            (StepKind::GeneratedWrites, Some(operation)) => operation.into(),
             _ => self.step.operation(),
         }
     }

@@ -2,7 +2,7 @@
 
 use std::borrow::BorrowMut;
 
-use lookback_client::{Answer, Request};
+use lookback_client::Answer;
 use lookback_files::json::{segment, unescaped};
 use serde_json::Value;
 
@@ -82,13 +82,6 @@ impl Json for Answer {
 
 pub fn elements(list: &Value) -> &[Value] {
     list.as_array().map_or(&[], Vec::as_slice)
-}
-
-/// Null if the body is not JSON.
-pub fn body_of(request: &Request) -> Value {
-    // `from_slice` would be compiled here, and so without optimisation in a debug build.
-    let text = str::from_utf8(&request.body).unwrap_or_default();
-    text.parse().unwrap_or_default()
 }
 
 /// Whether a value, or any value within it, passes a test.

@@ -4,6 +4,7 @@
 
 use std::sync::LazyLock;
 
+use lookback_client::Operation;
 use lookback_client::shortened;
 use lookback_command::counted;
 use regex::Regex;
@@ -281,7 +282,7 @@ pub fn has_no_known_cause(finding: &Finding) -> bool {
 }
 
 /// The cause of a valid request's rejection.
-pub fn rejection(operation: &str, error: &str) -> String {
+pub fn rejection(operation: Operation, error: &str) -> String {
     format!("{operation} rejects a valid request with {error}")
 }
 
@@ -292,7 +293,7 @@ pub fn cause(finding: &Finding) -> String {
     let got = finding.got.reply().map_or_else(|| got(finding), outcome);
     let culprit = finding.blamed.culprit();
     let is_data = finding.tier() == Some(Tier::Data);
-    let is_from_call = finding.blamed == Blamed::Step && operation != "items";
+    let is_from_call = finding.blamed == Blamed::Step && operation != "items".into();
     match (&finding.wanted, &finding.place) {
         _ if let Some(assertion) = &finding.assertion => assertion.title.clone(),
         _ if finding.kind == Kind::NotReturned => format!("{culprit}: {got}"),
@@ -335,7 +336,7 @@ pub fn cause(finding: &Finding) -> String {
             format!("DescribeTable reports {got} instead of {status}")
         }
 
-        (Wanted::Success(operation), _) => rejection(operation, &got),
+        (Wanted::Success(operation), _) => rejection(*operation, &got),
 
         (Wanted::Invalid(_), _) if finding.is_wrong_acceptance() => {
             format!("{operation} succeeds, but has to be rejected with a ValidationException")

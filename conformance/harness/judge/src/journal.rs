@@ -28,6 +28,7 @@ pub mod wire;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use lookback_client::Operation;
 use lookback_client::Unreachable;
 use lookback_client::s3::S3Error;
 use lookback_findings::finding::{Findings, StepId};
@@ -137,7 +138,7 @@ pub enum Fact {
 #[derive(Debug)]
 pub struct SentCall {
     pub sender: Sender,
-    pub operation: String,
+    pub operation: Operation,
     pub is_ok: bool,
     /// The raw request and its response. Only a recorded run keeps them, because they add up to all the items of a
     /// case.

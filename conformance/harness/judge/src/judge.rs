@@ -19,6 +19,7 @@ pub mod export_files;
 pub mod generated;
 mod history_cause;
 pub mod insight;
+mod key_pattern;
 pub mod listed;
 mod long_values;
 pub mod parts;

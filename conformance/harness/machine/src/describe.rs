@@ -80,7 +80,7 @@ impl Machine {
         if !self.is_random() {
             return;
         }
-        let has_imports = self.program.has_call(Api::ImportTable.name());
+        let has_imports = self.program.has_call(Api::ImportTable);
         let mut reads = self.reads_of_backups();
         if has_imports {
             reads.push(call(Api::ListImports, json!({ "PageSize": PAGE_SIZE })));

@@ -15,7 +15,6 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use lookback_case_format::case::fault::Fault;
-use lookback_client::ledger::created_table_pointer;
 use serde_json::json;
 
 pub(crate) use evidence::StepsWithOrigins;
@@ -186,7 +185,7 @@ impl Goal {
     pub(crate) fn orders() -> Vec<Self> {
         let mut goals = Vec::new();
         for operation in operations::all() {
-            let creates_table = created_table_pointer(operation.name()).is_some();
+            let creates_table = operation.creates_table();
             if creates_table || operation == Api::UpdateTable {
                 goals.push(Self::Order(operation));
             }

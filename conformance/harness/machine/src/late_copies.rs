@@ -43,7 +43,7 @@ enum TableEffect {
 impl TableEffect {
     /// The effect of a call, and the name of the table that it has it on.
     fn of(call: &Call) -> Option<(Self, &str)> {
-        let (effect, pointer) = match Api::from_name(&call.call)? {
+        let (effect, pointer) = match call.call {
             Api::CreateTable => (Self::Creates, "/TableName"),
             Api::ImportTable => (Self::Creates, "/TableCreationParameters/TableName"),
             Api::RestoreTableFromBackup | Api::RestoreTableToPointInTime => (Self::Creates, "/TargetTableName"),
@@ -89,10 +89,10 @@ fn may_be_same_table(one: &str, other: &str) -> bool {
 
 /// Whether a late copy could arrive when the service has forgotten its token, and so take effect again.
 fn may_outlive_token(call: &Call, later_steps: &[Action]) -> bool {
-    match Api::from_name(&call.call) {
+    match call.call {
         // The token of a transaction lasts only 10 minutes, which any wait or poll may take.
-        Some(Api::TransactWriteItems) => later_steps.iter().any(waits_or_polls),
-        Some(Api::ExportTableToPointInTime | Api::ImportTable) => {
+        Api::TransactWriteItems => later_steps.iter().any(waits_or_polls),
+        Api::ExportTableToPointInTime | Api::ImportTable => {
             later_steps.iter().map(wait_s).sum::<f64>() > JOB_TOKEN_WAITS_S_MAX
         }
         _ => false,

@@ -66,7 +66,7 @@ mod write;
 
 use lookback_findings::finding::RecoveryPath as Path;
 // An `Api` is one request, such as PutItem. An `Operation` of the machine may take many steps.
-use lookback_protocol::wire::Operation as Api;
+use lookback_client::Operation as Api;
 
 pub use draw::{OrdinaryPlan, ProgramPlan};
 pub use feature::Feature;

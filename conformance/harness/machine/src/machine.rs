@@ -10,7 +10,7 @@ use crate::apply::PlannedFault;
 use crate::late_copies::remove_harmful_disconnects;
 use crate::operation::{Name, Operation};
 use crate::state::MachineState;
-use crate::step::{call_by_name, full_name, status, variable};
+use crate::step::{call, full_name, status, variable};
 use crate::{Feature, Origin, Path, Script, precondition};
 
 /// What each step adds to the upper bound of the elapsed time. A single request may take longer, as long as the sum
@@ -201,7 +201,7 @@ impl Machine {
     /// Adds a call that has to be rejected. Any error will do, because the catalogue checks which one it is.
     pub fn send_rejected(&mut self, request: Call, subject: &str, clause: &'static str) {
         // Rebuild the call from its operation and input, to drop what it would expect of a success.
-        let bare = call_by_name(&request.plain.call, request.plain.input);
+        let bare = call(request.plain.call, request.plain.input);
         self.label_next_steps(subject, clause);
         self.send(bare.expect(status(400)));
     }

@@ -12,6 +12,7 @@ use lookback_case_format::case::TableSpec;
 use lookback_case_format::program::build::body;
 use lookback_case_format::program::{Action, Call, Program};
 use lookback_client::Need;
+use lookback_client::Operation as Api;
 use lookback_traffic::rng::SeededRng;
 use serde_json::json;
 
@@ -113,7 +114,7 @@ impl Draw {
     }
 
     fn await_backup(&self, name: &str, job_count: i64) -> Action {
-        let poll = Call::new("DescribeBackup", json!({ "BackupArn": variable(name) }));
+        let poll = Call::new(Api::DescribeBackup, json!({ "BackupArn": variable(name) }));
         let details = json!({ "BackupDetails": { "BackupStatus": "AVAILABLE" } });
         self.await_job(poll, json!({ "BackupDescription": details }), job_count)
     }
@@ -126,7 +127,7 @@ fn variable(name: &str) -> String {
 /// Takes a backup, whose ARN is then the variable `name`.
 fn create_backup(table: &str, name: &str) -> Action {
     let input = json!({ "TableName": variable(table), "BackupName": format!("${{case}}-{name}") });
-    Action::Call(Call::new("CreateBackup", input).bind(name, "/BackupDetails/BackupArn"))
+    Action::Call(Call::new(Api::CreateBackup, input).bind(name, "/BackupDetails/BackupArn"))
 }
 
 fn enable_recovery(table: &str) -> serde_json::Value {

@@ -13,7 +13,7 @@ mod obstacle;
 mod table;
 
 use lookback_case_format::program::Action;
-use lookback_client::body::created_table;
+use lookback_client::Input;
 use lookback_client::tokens::token_field;
 pub use obstacle::Obstacle;
 use serde_json::Value;
@@ -62,7 +62,7 @@ impl Machine {
         take_other_token(planned.operation, &mut input);
         self.define_computed_times(&mut input);
 
-        let new_table = created_table(planned.operation.name(), &input).map(str::to_owned);
+        let new_table = Input::of(&input).created_table(planned.operation).map(str::to_owned);
         let expected = refusal.error.map_or_else(|| status(400), error);
         self.label_next_steps(&planned.obstacle.subject(), refusal.clause);
         self.send(call(planned.operation, input).expect(expected));
@@ -112,7 +112,7 @@ fn first_input_of(operation: Api, steps: &[Action]) -> Option<Value> {
         if matches!(step, Action::Let(_)) {
             return None;
         }
-        if step.operation() == Some(operation.name()) {
+        if step.operation() == Some(operation) {
             return Some(step.call()?.input.clone());
         }
     }
@@ -123,7 +123,7 @@ fn first_input_of(operation: Api, steps: &[Action]) -> Option<Value> {
 /// keeps its token, because only for exports is it known that a rejected request does not use it up (EXPORT-API-004).
 fn take_other_token(operation: Api, input: &mut Value) {
     if operation != Api::ExportTableToPointInTime
-        && let Some(field) = token_field(operation.name())
+        && let Some(field) = token_field(operation)
         && let Some(Value::String(token)) = input.get_mut(field)
     {
         token.push('r');

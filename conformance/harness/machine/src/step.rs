@@ -66,11 +66,6 @@ pub(crate) fn merged(mut object: Value, more: Value) -> Value {
 
 /// A call that has to succeed. The fields of `input` that are null are not sent.
 pub(crate) fn call(operation: Api, input: Value) -> Call {
-    call_by_name(operation.name(), input)
-}
-
-/// Like [`call`], but takes the operation as a string: one copied from another step, or one that [`Api`] lacks.
-pub(crate) fn call_by_name(operation: &str, input: Value) -> Call {
     Call::new(operation, without_nulls(input))
 }
 
@@ -98,7 +93,7 @@ pub(crate) fn no_such_table() -> Expectation {
 /// Follows a Query or a Scan to its last page. If there is a `pattern`, the items of all pages together have to match
 /// it.
 pub(crate) fn pages_of_items(operation: Api, input: Value, pattern: Option<Value>) -> Action {
-    build::pages(operation.name(), input, build::PAGES_OF_ITEMS, pattern)
+    build::pages(operation, input, build::PAGES_OF_ITEMS, pattern)
 }
 
 /// Scans a table or one of its indexes, and compares the items.

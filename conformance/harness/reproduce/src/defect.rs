@@ -9,8 +9,8 @@
 use std::collections::BTreeSet;
 
 use lookback_case_format::case::Case;
+use lookback_client::Operation::{CreateTable, DeleteItem, PutItem};
 use lookback_findings::finding::{Got, Harm, Insight};
-use lookback_protocol::wire::Operation::{CreateTable, DeleteItem, PutItem};
 use serde_json::{Value, json};
 
 use crate::json::{Json, Strings};
@@ -62,7 +62,7 @@ fn triggers(steps: &[Step]) -> BTreeSet<String> {
             }
         });
         if !step.calls_any(&[PutItem, DeleteItem]) {
-            triggers.extend(step.operation().map(str::to_owned));
+            triggers.extend(step.operation().map(|it| it.to_string()));
         }
         triggers.extend(step.fault().map(|fault| fault.noun().to_owned()));
     }

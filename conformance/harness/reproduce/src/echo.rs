@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 
 use lookback_case_format::case::OneOrMany;
 use lookback_case_format::program::build;
-use lookback_protocol::wire::Operation::{
+use lookback_client::Operation::{
     ExportTableToPointInTime, ImportTable, RestoreTableFromBackup, RestoreTableToPointInTime,
 };
 use serde_json::{Value, json};
@@ -37,7 +37,7 @@ pub async fn expect_echo(sequence: &mut Sequence) {
         fields.retain(|name, _| names.contains(&name.as_str()));
         fields.into()
     };
-    let (description, pattern) = match check.known_operation() {
+    let (description, pattern) = match check.operation() {
         Some(ExportTableToPointInTime) => ("ExportDescription", echo(ECHOED_BY_EXPORT)),
         Some(ImportTable) => ("ImportTableDescription", echo(ECHOED_BY_IMPORT)),
         Some(RestoreTableFromBackup | RestoreTableToPointInTime) => {

@@ -27,7 +27,7 @@ mod waits;
 
 use std::collections::BTreeSet;
 
-use lookback_protocol::wire::Operation::ImportTable;
+use lookback_client::Operation::ImportTable;
 use serde_json::Value;
 
 use crate::json::{Json, children};

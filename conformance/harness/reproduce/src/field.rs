@@ -14,6 +14,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use lookback_case_format::program::{Program, build};
+use lookback_client::Operation;
 use lookback_findings::finding::{Assertion, FROM_MODEL, VariableSource};
 use serde_json::{Value, json};
 
@@ -33,7 +34,7 @@ fn position_of(steps: &[Step], origin: usize) -> Option<usize> {
 
 /// The call of `operation` that a step makes, without its checks. The step may make it only internally, to poll or to
 /// scan.
-fn unchecked_call(step: &Step, operation: &str) -> Step {
+fn unchecked_call(step: &Step, operation: Operation) -> Step {
     if let Some(poll) = poll_of(step, operation) {
         return poll;
     }
@@ -41,7 +42,7 @@ fn unchecked_call(step: &Step, operation: &str) -> Step {
         Some(table) => json!({ "TableName": table }),
         None => step.input().clone(),
     };
-    step::call_by_name(operation, input)
+    step::call(operation, input)
 }
 
 /// Inserts a step, and gives it the time and the origin of the step before it.
@@ -67,11 +68,11 @@ fn bind_variables(steps: &mut Vec<Step>, assertion: &Assertion) -> Option<BTreeM
             VariableSource::Response(origin, operation, pointer) => {
                 let position = position_of(steps, *origin)?;
                 let step = steps.get_mut(position)?;
-                let is_that_call = step.call().is_some_and(|call| call.call == *operation);
+                let is_that_call = step.call().is_some_and(|call| call.call.name() == operation);
                 if !is_that_call {
                     // The step makes that call only internally, for example while polling. Add an explicit call to bind
                     // the variable.
-                    let call = unchecked_call(step, operation).binding(name, pointer);
+                    let call = unchecked_call(step, operation.into()).binding(name, pointer);
                     insert(steps, position + 1, call);
                 } else if let Some(existing) = template_bound_to(step, pointer) {
                     replacements.insert(name.clone(), existing.into());
@@ -127,7 +128,7 @@ fn pattern_of_entries(failed: &Step, pattern: &Value) -> Option<Value> {
 }
 
 /// The step that repeats the read of `failed`, and expects `pattern`.
-fn new_check(failed: &Step, assertion: &Assertion, operation: &str, pattern: Value) -> Step {
+fn new_check(failed: &Step, assertion: &Assertion, operation: Operation, pattern: Value) -> Step {
     let pattern_of_entries = pattern_of_entries(failed, &pattern);
     let read = match &failed.action {
         Action::Pages(_) if pattern_of_entries.is_some() => failed.clone(),
@@ -146,7 +147,7 @@ fn new_check(failed: &Step, assertion: &Assertion, operation: &str, pattern: Val
 ///
 /// Returns a copy of it that defines the variables which `assertion` needs, and the [`FinalCheck`]: the new check with
 /// its position. `None` if the sequence lacks a step that the assertion refers to.
-pub fn ending(whole: &Sequence, assertion: &Assertion, operation: &str) -> Option<(Sequence, FinalCheck)> {
+pub fn ending(whole: &Sequence, assertion: &Assertion, operation: Operation) -> Option<(Sequence, FinalCheck)> {
     let mut steps = whole.steps.clone();
     let failed = steps.get(position_of(&steps, assertion.step)?)?.clone();
     let replacements = bind_variables(&mut steps, assertion)?;

@@ -14,9 +14,7 @@ use std::collections::BTreeMap;
 use lookback_case_format::bind::Bindings;
 use lookback_case_format::case::{Case, LetStep, TableSpec};
 use lookback_case_format::program::{Each, Program, build};
-use lookback_protocol::wire::Operation::{
-    CreateBackup, CreateTable, DescribeTable, GetItem, PutItem, UpdateContinuousBackups,
-};
+use lookback_client::Operation::{CreateBackup, CreateTable, DescribeTable, GetItem, PutItem, UpdateContinuousBackups};
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 

@@ -11,10 +11,10 @@
 //! one of 30 s may not shrink at all. The failing last step, the *final check*, has a margin too, because a read may be
 //! stale.
 
-use lookback_findings::margins::{BAND_S, INSTANT_S, LAG_WAIT_S};
-use lookback_protocol::wire::Operation::{
+use lookback_client::Operation::{
     CreateBackup, DeleteTable, ExportTableToPointInTime, ListBackups, RestoreTableToPointInTime, UpdateTimeToLive,
 };
+use lookback_findings::margins::{BAND_S, INSTANT_S, LAG_WAIT_S};
 
 use crate::json::{Json, has_string};
 use crate::sequence::Sequence;
@@ -40,7 +40,7 @@ impl Margins {
     /// The margins of `step`, or `None` if it captures no state. `BAND_S` is just over the minute by which the items of
     /// a backup or an export may be older or newer than its time.
     fn of(sequence: &Sequence, step: &Step) -> Option<Self> {
-        match step.known_operation() {
+        match step.operation() {
             Some(CreateBackup) => Some(Self::around(BAND_S)),
             // The deletion leaves a SYSTEM backup, which matters only if the sequence looks for it with ListBackups.
             Some(DeleteTable) if sequence.calls(ListBackups) => {

@@ -8,9 +8,9 @@
 //! A failure *needs* whatever is left in a *minimal* case, because the shrinker has tried to remove all of it.
 
 use lookback_case_format::knowledge::{NeededCall, rule_of_finding, rule_of_shrunk};
+use lookback_client::Operation::{DeleteTable, ExportTableToPointInTime, ListBackups};
 use lookback_findings::finding::{Got, Tier};
 use lookback_protocol::number::Number;
-use lookback_protocol::wire::Operation::{DeleteTable, ExportTableToPointInTime, ListBackups};
 use serde_json::Value;
 
 use crate::json::{Json, any_string, children};

@@ -7,11 +7,11 @@
 use lookback_case_format::case::Case;
 use lookback_case_format::corpus::Clause;
 use lookback_case_format::program::Program;
+use lookback_client::Operation::{self, DescribeExport, DescribeTable, Scan};
 use lookback_client::shortened;
 use lookback_findings::finding::{Finding, Insight, Wanted, mask_volatile};
 use lookback_findings::words;
 use lookback_protocol::error::ErrorCode;
-use lookback_protocol::wire::Operation::{self, DescribeExport, DescribeTable, Scan};
 use lookback_reporting::story::{Story, plain};
 use serde_json::Value;
 
@@ -110,17 +110,13 @@ impl Reproduction {
 
     /// The name of the operation whose response is wrong. A step that compares a table's items, waits for a table or
     /// reads an export is not a single call, and counts as the operation that it mainly uses.
-    pub(crate) fn operation(&self) -> &str {
+    pub(crate) fn operation(&self) -> Operation {
         match self.check().action {
-            Action::Items(_) => Scan.name(),
-            Action::Table(_) => DescribeTable.name(),
-            Action::Export(_) => DescribeExport.name(),
+            Action::Items(_) => Scan,
+            Action::Table(_) => DescribeTable,
+            Action::Export(_) => DescribeExport,
             _ => self.check().operation().unwrap_or(self.finding().operation()),
         }
-    }
-
-    pub(crate) fn known_operation(&self) -> Option<Operation> {
-        Operation::from_name(self.operation())
     }
 
     /// Whether the failure is known to need this field name or string. That is so if the case is minimal and still

@@ -15,8 +15,8 @@
 //! on the model.
 
 use lookback_case_format::program::build;
+use lookback_client::Operation::{CreateTable, PutItem};
 use lookback_findings::margins::BAND_S;
-use lookback_protocol::wire::Operation::{CreateTable, PutItem};
 use serde_json::{Value, json};
 
 use crate::edit;

@@ -12,8 +12,8 @@
 mod narrow;
 
 use lookback_case_format::program::build;
+use lookback_client::Operation::{self, BatchGetItem, DescribeExport, DescribeTable, GetItem};
 use lookback_findings::finding::{Finding, Got, Kind, Mismatch, Place, ReadBy, StepKind, Wanted};
-use lookback_protocol::wire::Operation::{BatchGetItem, DescribeExport, DescribeTable, GetItem};
 use serde_json::{Value, json};
 
 use crate::json::{Json, has_string, segments};
@@ -64,7 +64,7 @@ fn may_come_from(finding: &Finding, step: &Step) -> bool {
 
 /// A `table` step waits by polling DescribeTable, and an `export` step by polling DescribeExport. Returns that call as
 /// a step, if its operation is `operation`.
-pub fn poll_of(step: &Step, operation: &str) -> Option<Step> {
+pub fn poll_of(step: &Step, operation: Operation) -> Option<Step> {
     let poll = match &step.action {
         Action::Export(it) => step::call(DescribeExport, json!({ "ExportArn": it.export })),
         Action::Table(it) => step::call(DescribeTable, json!({ "TableName": it.table })),

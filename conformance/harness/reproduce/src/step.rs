@@ -19,12 +19,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
 
 use lookback_case_format::bind::text::{Piece, pieces};
-pub use lookback_case_format::case::operations::Access;
 use lookback_case_format::case::{ExportStep, ItemsStep};
 use lookback_case_format::program::build::{self, PAGES_OF_ITEMS};
 pub use lookback_case_format::program::{Action, Call, Group, Overlap};
+pub use lookback_client::Access;
+use lookback_client::Operation::{self, ExecuteStatement, Scan};
 use lookback_findings::margins::LAG_WAIT_S;
-use lookback_protocol::wire::Operation::{self, Scan};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -69,7 +69,7 @@ impl Strings for Step {
             visit(pointer);
         }
         if let Some(operation) = self.operation() {
-            visit(operation);
+            visit(operation.name());
         }
         for value in templates.values {
             value.each_string(visit);
@@ -78,18 +78,12 @@ impl Strings for Step {
 }
 
 pub fn call(operation: Operation, input: Value) -> Step {
-    call_by_name(operation.name(), input)
-}
-
-/// Like [`call`], for an operation that is given by its name. [`Operation`] does not list every name that a case may
-/// send.
-pub fn call_by_name(operation: &str, input: Value) -> Step {
     Action::Call(Call::new(operation, input)).into()
 }
 
 /// The step that reads all pages of a Query or a Scan.
 pub fn pages(operation: Operation, input: Value) -> Step {
-    build::pages(operation.name(), input, PAGES_OF_ITEMS, None).into()
+    build::pages(operation, input, PAGES_OF_ITEMS, None).into()
 }
 
 pub fn wait(seconds: f64) -> Step {
@@ -192,13 +186,8 @@ impl Step {
         self.action.templates_mut().values.into_iter()
     }
 
-    /// `None` if the step sends no request, or one that `Operation` does not list, such as a PartiQL statement.
-    pub fn known_operation(&self) -> Option<Operation> {
-        Operation::from_name(self.operation()?)
-    }
-
     pub fn calls(&self, operation: Operation) -> bool {
-        self.operation() == Some(operation.name())
+        self.operation() == Some(operation)
     }
 
     pub fn calls_any(&self, operations: &[Operation]) -> bool {
@@ -211,7 +200,7 @@ impl Step {
     }
 
     pub fn is_single_statement(&self) -> bool {
-        self.operation() == Some("ExecuteStatement")
+        self.operation() == Some(ExecuteStatement)
     }
 
     /// Whether it keeps a part of its response in a variable.

@@ -11,7 +11,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem::{Discriminant, discriminant};
 use std::sync::Arc;
 
-use lookback_case_format::case::operations::Access;
 use lookback_findings::finding::{
     Aspect, Blamed, Finding, Findings, Got, Insight, Kind, Mismatch, Place, Read, Tier, Wanted,
 };
@@ -184,8 +183,8 @@ impl TrackedFailure {
     /// Whether items are wrong, or a request that changes something was wrongly accepted or rejected.
     fn leaves_wrong_state(&self) -> bool {
         let finding = self.finding();
-        let is_misanswered_change = (finding.is_wrong_rejection() || finding.is_wrong_acceptance())
-            && !Access::of(finding.operation()).is_read();
+        let is_misanswered_change =
+            (finding.is_wrong_rejection() || finding.is_wrong_acceptance()) && !finding.operation().is_read();
         finding.tier() == Some(Tier::Data) || is_misanswered_change
     }
 

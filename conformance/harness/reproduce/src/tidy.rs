@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use lookback_case_format::case::Quantity;
 use lookback_case_format::case::names::ALWAYS;
 use lookback_case_format::program::build;
-use lookback_protocol::wire::Operation::{DeleteTable, UpdateTable};
+use lookback_client::Operation::{DeleteTable, UpdateTable};
 use serde_json::{Value, json};
 
 use crate::json::{Json, template};

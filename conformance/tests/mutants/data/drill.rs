@@ -85,13 +85,13 @@ impl Hooks for PairedModels {
     async fn call(&self, healthy: &dyn Target, request: &Request) -> Result<RawAnswer, Unreachable> {
         let mut body: Value = serde_json::from_slice(&request.body).unwrap();
         // Only requests that name the restored copy, which has `-drill-` in its name, go to the damaged model.
-        if request.operation.contains("Export") || !body.to_string().contains("-drill-") {
+        if request.operation.name().contains("Export") || !body.to_string().contains("-drill-") {
             return healthy.call(request).await;
         }
         if let Some(arn) = body.get_mut("BackupArn") {
             arn.clone_from(&self.damaged_backup);
         }
-        let request = Request::of(&request.operation, &body);
+        let request = Request::of(request.operation, &body);
         self.damaged.call(&request).await
     }
 

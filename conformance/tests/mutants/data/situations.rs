@@ -1,24 +1,14 @@
 //! Defects that lose data only in one situation. The case of that situation must catch each.
 
 use libtest_mimic::Trial;
-use lookback_case_format::case::{Case, load};
+use lookback_case_format::case::Case;
 use lookback_judge::stored::Failure;
 use lookback_mutants::situations::mutant_of;
-use lookback_runner::run::{CaseResult, Verdict};
-use lookback_traffic::recovery::Program;
+use lookback_runner::run::Verdict;
 use lookback_traffic::recovery::situation::{Pair, Path, Situation};
 
-use crate::mutant::Layer;
 use crate::prelude::*;
 use crate::{format_verdicts, runner, trial};
-
-/// Runs the crossing of one pair, without the other situations of its topic.
-fn run_on_its_own(layer: &Layer, pair: Pair) -> CaseResult {
-    let script = Program::crossing(pair.path, &[pair.situation], 1).catalogue_script();
-    let text = script.case_file(pair.name(), "CONSISTENCY-001", "");
-    let case = load::parse("own/pair", "pair.json", &text).unwrap();
-    runner::run(layer, &[&case]).remove(0)
-}
 
 /// Each situation, after its topic.
 fn situations() -> impl Iterator<Item = (&'static str, Situation)> {
@@ -44,24 +34,17 @@ pub fn catchers() -> impl Iterator<Item = (String, String)> {
 }
 
 pub fn trials(cases: &'static [Case]) -> Vec<Trial> {
-    let caught = situations().flat_map(|(topic, situation)| {
+    let caught = situations().map(|(topic, situation)| {
         let (pair, mutant) = mutant_of(situation);
         let name = format!("situation-{}", mutant.name);
-        let layer = mutant.layer.clone();
-        let exclusive = trial(format!("{name}-shows-nowhere-else"), move || {
-            let of_path = Pair::all().filter(|it| it.path == pair.path);
-            let catchers = of_path.filter(|it| run_on_its_own(&layer, *it).verdict != Verdict::Pass);
-            assert_eq!(Vec::from_iter(catchers.map(Pair::name)), [pair.name()]);
-        });
-        let in_catalogue = trial(name, move || {
+        trial(name, move || {
             let id = case_id(pair, topic);
             let case = cases.iter().find(|case| case.id == id).expect(&id);
             let runs = runner::run(&mutant.layer, &[case]);
             let mut differences = runs[0].failure.iter().flat_map(|it| Failure::from(it).differences);
             let is_caught = differences.any(|it| it.at.starts_with("/Items/"));
             assert!(is_caught, "not caught: {}", format_verdicts(&runs));
-        });
-        [in_catalogue, exclusive.with_ignored_flag(true)]
+        })
     });
     let complete = trial("situation-cases-have-every-pair", move || {
         for pair in Pair::all() {

@@ -3,6 +3,7 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use lookback_case_format::case::load;
+use lookback_client::Operation;
 use lookback_client::fault::Shutdown;
 use lookback_client::wrapper::{Pending, Wrapper};
 use lookback_client::{Description, RawAnswer, Request, Target};
@@ -39,7 +40,7 @@ impl Wrapper for Importing {
         Box::pin(async move {
             let mut answer = self.inner().call(request).await?;
             let mut output: Value = serde_json::from_slice(&answer.body).unwrap();
-            if request.operation == "DescribeImport"
+            if request.operation == Operation::DescribeImport
                 && output["ImportTableDescription"]["ImportStatus"] == "IN_PROGRESS"
             {
                 let count = self.processed.fetch_add(self.pace, Ordering::Relaxed) + self.pace;

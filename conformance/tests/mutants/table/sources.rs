@@ -162,9 +162,9 @@ struct Usage {
 impl Usage {
     fn note(&mut self, request: &Request, answer: &RawAnswer) {
         self.cost += 1 + (request.body.len() + answer.body.len()) / REQUEST_COST_BYTES;
-        self.operations.insert(request.operation.clone());
-        if [EXPORT, "ImportTable"].contains(&request.operation.as_str()) {
-            let call = Call::new(None, request.body.clone());
+        self.operations.insert(request.operation.clone().to_string());
+        if [EXPORT, "ImportTable"].contains(&request.operation.name()) {
+            let call = Call::new(None, request.body.to_vec());
             let members = ["ExportFormat", "ExportType", "InputFormat"];
             self.formats.extend(members.map(|it| call.text(it).to_owned()));
         }

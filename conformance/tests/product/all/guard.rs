@@ -54,8 +54,8 @@ fn requests() -> impl Strategy<Value = Request> {
             let members = [before, vec![members.replace("NAME", name)], after].concat();
             let text = format!("{{{}", members.join(",")).replace("TABLES", TABLES);
             Request {
-                operation: if disguise == 0 { other } else { operation }.to_owned(),
-                body: [text.into_bytes(), end].concat(),
+                operation: if disguise == 0 { other } else { operation }.into(),
+                body: [text.into_bytes(), end].concat().into(),
                 ..Request::of(operation, &json!({}))
             }
         },
@@ -115,7 +115,7 @@ async fn states_around(requests: Vec<Request>, bucket: &str, key: &str) -> (Stri
     let guarded = GuardedTarget::new(model.clone(), Ledger::new("lb-1"));
     for mut request in requests {
         if let Ok(text) = str::from_utf8(&request.body) {
-            request.body = text.replace("BACKUP", &backup).into_bytes();
+            request.body = text.replace("BACKUP", &backup).into_bytes().into();
         }
         drop(guarded.call(&request).await);
     }

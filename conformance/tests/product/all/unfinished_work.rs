@@ -4,6 +4,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use async_trait::async_trait;
+use lookback_client::Operation;
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
 use lookback_in_process::model::Model;
 use lookback_runner::run::{Options, Verdict, judge_case};
@@ -110,7 +111,7 @@ impl Hooks for Delay {
     async fn call(&self, inner: &dyn Target, request: &Request) -> Result<RawAnswer, Unreachable> {
         let mut answer = inner.call(request).await?;
         let now_s = inner.now().await?;
-        if request.operation == self.work.operation {
+        if request.operation == self.work.operation.into() {
             self.started.get_or_init(|| (now_s, Instant::now()));
         }
         let Some((started_s, started)) = self.started.get() else {
@@ -123,7 +124,7 @@ impl Hooks for Delay {
         };
         let mut body: Value = serde_json::from_slice(&answer.body).unwrap();
         // The model has forgotten a deleted table.
-        if self.work.status == "DELETING" && request.operation == "DescribeTable" {
+        if self.work.status == "DELETING" && request.operation == Operation::DescribeTable {
             body = json!({ "Table": { "TableStatus": "" } });
         }
         if let Some(status) = body.pointer_mut(self.work.pointer).filter(|_| !has_ended) {

@@ -102,7 +102,7 @@ impl Hooks for Recorder {
         let mut answer = inner.call(request).await?;
         let mut body = serde_json::from_slice(&answer.body).unwrap_or(json!({}));
         if let Some(mutation) = self.mutation.as_ref().filter(|_| answer.status == 200) {
-            mutation.apply(&request.operation, &mut body);
+            mutation.apply(request.operation.name(), &mut body);
             answer.body = body.to_string().into_bytes();
         }
         let interval_us = [sent_s, inner.now().await?].map(|it| (it * 1e6).round() as i64);
@@ -136,7 +136,7 @@ fn accusations(exchanges: &[Exchange], mutation: Option<&Mutation>) -> Vec<Strin
         let input: Value = serde_json::from_slice(&it.request.body).unwrap_or(json!({}));
         let (operation, mut body) = (&it.request.operation, it.body.clone());
         if let Some(mutation) = mutation.filter(|_| it.status == 200) {
-            mutation.apply(operation, &mut body);
+            mutation.apply(operation.name(), &mut body);
         }
         let error = body.get("__type").filter(|_| it.status != 200);
         lines.push(json!({"call": {"id": id, "at_us": it.interval_us[0], "op": operation, "in": input}}));
@@ -167,7 +167,8 @@ async fn assert_noticed(is_recorded: fn(&Case) -> bool, step: u32) {
             let operation = &exchange.request.operation;
             for_each_leaf(&mut exchange.body, "", &mut |path, _| {
                 // Whether a recorder has left a member out is not the service's fault.
-                let mutation = Mutation { operation: operation.clone(), path: path.to_owned(), is_dropped: false };
+                let mutation =
+                    Mutation { operation: operation.clone().to_string(), path: path.to_owned(), is_dropped: false };
                 holders.entry(mutation).or_default().insert(index);
                 true
             });

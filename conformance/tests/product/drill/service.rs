@@ -184,11 +184,11 @@ impl Hooks for TestService {
     async fn call(&self, inner: &dyn Target, request: &Request) -> Result<RawAnswer, Unreachable> {
         let mut body: Value = serde_json::from_slice(&request.body).unwrap();
         let operation = &request.operation;
-        self.log.lock().unwrap().push((operation.clone(), body.clone()));
-        let hook_action = self.hook.lock().unwrap()(operation, &mut body);
+        self.log.lock().unwrap().push((operation.clone().to_string(), body.clone()));
+        let hook_action = self.hook.lock().unwrap()(operation.name(), &mut body);
         // As on a network, an interrupt can arrive during any call.
         tokio::task::yield_now().await;
-        let request = Request { body: body.to_string().into_bytes(), ..request.clone() };
+        let request = Request { body: body.to_string().into(), ..request.clone() };
         match hook_action {
             HookAction::Forward => inner.call(&request).await,
             HookAction::Reject(error) => Ok(RawAnswer {

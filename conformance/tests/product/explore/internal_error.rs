@@ -25,7 +25,7 @@ struct Panics {
 #[async_trait]
 impl Hooks for Panics {
     async fn call(&self, inner: &dyn Target, request: &Request) -> Result<RawAnswer, Unreachable> {
-        if request.operation != self.operation {
+        if request.operation != self.operation.into() {
             return inner.call(request).await;
         }
         let number = self.call_count.fetch_add(1, Ordering::Relaxed);

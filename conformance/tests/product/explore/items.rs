@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
 use lookback_case_format::case::load;
 use lookback_case_format::corpus::Source;
+use lookback_client::Operation;
 use lookback_client::Target;
 use lookback_explore::judge::exploration::Exploration;
 use lookback_explore::judge::items::ServicePair;
@@ -107,7 +108,7 @@ async fn tags_may_be_listed_late_but_not_be_lost() {
         let pair = pair(target, &KnownCauses::default());
         let campaign = run_campaign(&pair, &plan(4_000, true)).await;
         let mut causes = campaign.causes.keys();
-        causes.any(|(_, cause)| cause.operation == "ListTagsOfResource")
+        causes.any(|(_, cause)| cause.operation == Operation::ListTagsOfResource)
     };
     assert!(!differs_in_tags(false).await);
     assert!(differs_in_tags(true).await);
@@ -171,7 +172,7 @@ async fn a_bug_is_found_shrunk_and_saved_as_a_case() {
     let plan = plan(50_000, false);
     let campaign = run_campaign(&pair, &plan).await;
     let (cause, occurrences) = campaign.unjudged().next().expect("the bug is found");
-    assert_eq!((cause.operation.as_str(), cause.kind), ("Query", DifferenceKind::Body));
+    assert_eq!((cause.operation.name(), cause.kind), ("Query", DifferenceKind::Body));
     let shrunk = shrink(&pair, &plan, occurrences.examples[0].program, cause, 3_000).await.unwrap();
     // The minimum is two puts and a Query.
     assert!(shrunk.program.steps.len() <= 3, "{:#?}", shrunk.program.steps);

@@ -309,7 +309,7 @@ impl Hooks for SdkOnly {
         let Some((_, Some(attempt))) = attempt else {
             panic!("not from the SDK: {}", String::from_utf8_lossy(&request.body));
         };
-        if !request.operation.starts_with("Restore") || !attempt.contains("attempt=1") {
+        if !request.operation.name().starts_with("Restore") || !attempt.contains("attempt=1") {
             return inner.call(request).await;
         }
         Ok(RawAnswer {

@@ -186,7 +186,7 @@ async fn a_change_that_is_refused_for_ever_fails() {
     .await;
     for operation in operations {
         let mut causes = run.items.unjudged();
-        assert!(causes.any(|it| it.cause.operation == operation), "{operation}");
+        assert!(causes.any(|it| it.cause.operation == operation.into()), "{operation}");
     }
 }
 
@@ -270,7 +270,7 @@ async fn causes_of_scan(index: &str, behaviour: Behaviour) -> Option<Vec<String>
     let result = pair.run(&program, "scan").await;
     let differences = result.differences.iter();
     let failing = differences.filter(|it| pair.known(it).is_none());
-    let causes = Vec::from_iter(failing.map(|it| it.cause.operation.clone()));
+    let causes = Vec::from_iter(failing.map(|it| it.cause.operation.to_string()));
     (result.steps == 2 || !causes.is_empty()).then_some(causes)
 }
 

@@ -55,9 +55,9 @@ impl Caller {
         let _clock_guard = self.time.lock_for_call().await;
         let id = self.recorder.call(client, operation, &body);
         let request = Request {
-            operation: operation.to_owned(),
+            operation: operation.into(),
             target: Some(format!("DynamoDB_20120810.{operation}")),
-            body,
+            body: body.into(),
             headers: vec![(CALL_HEADER.to_owned(), Some(id.to_string()))],
             ..Request::default()
         };

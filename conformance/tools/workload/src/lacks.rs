@@ -52,8 +52,8 @@ impl MissingCapabilities {
             return None;
         }
         self.needed_by_raw(&lookback_client::Request {
-            operation: request.operation().name().to_owned(),
-            body: request_body(request),
+            operation: request.operation().name().into(),
+            body: request_body(request).into(),
             ..lookback_client::Request::default()
         })
     }

@@ -37,9 +37,9 @@ impl lookback_client::wrapper::Wrapper for Unrecorded<'_> {
 
     fn call<'a>(&'a self, request: &'a Request) -> Pending<'a, RawAnswer> {
         Box::pin(async move {
-            let (operation, time) = (&*request.operation, &self.caller.time);
+            let (operation, time) = (request.operation.name(), &self.caller.time);
             if RECORDED.contains(&operation) {
-                let call = self.caller.call(POLLING_CLIENT, operation, request.body.clone());
+                let call = self.caller.call(POLLING_CLIENT, operation, request.body.to_vec());
                 let unanswered = || Unreachable::Broken(format!("{operation}: no response"));
                 return Ok(call.await.1.ok_or_else(unanswered)?.raw);
             }
@@ -50,7 +50,7 @@ impl lookback_client::wrapper::Wrapper for Unrecorded<'_> {
             drop(clock_guard);
             // Only the headers of these responses tell the time, and their bodies may be large.
             let answer = Answer { raw, json: None };
-            self.caller.observe_clock(&request.operation, interval_us, &answer);
+            self.caller.observe_clock(request.operation.name(), interval_us, &answer);
             Ok(answer.raw)
         })
     }

@@ -13,7 +13,7 @@ use super::step::{Burst, Change, Format, Id, NewTable, Scope, Step};
 use super::timeline::*;
 use crate::dataset::{Activity, Kind};
 
-pub use prediction::{Prediction, Reason};
+pub use prediction::Prediction;
 
 /// The point-in-time recovery settings of a table.
 #[derive(Clone, Copy, Debug)]
@@ -60,7 +60,6 @@ pub struct Backup {
 #[derive(Clone, Copy, Debug)]
 pub struct Export {
     pub table: Id,
-    pub format: Format,
     pub scope: Scope,
     /// The table versions that it may hold. For an incremental export, those at both ends of its period.
     pub versions: VersionRange,
@@ -200,9 +199,9 @@ impl State {
                 let definition = table.definition.inherited(table.indexes_changed_at.is_none());
                 self.create_table(target, definition.with_overrides(overrides), versions)?;
             }
-            Step::Export { table, export, format, scope } => {
+            Step::Export { table, export, scope, .. } => {
                 let versions = self.exported_versions(table, scope)?;
-                self.exports.insert(export, Export { table, format, scope, versions });
+                self.exports.insert(export, Export { table, scope, versions });
             }
             Step::ImportExport { export, target } => {
                 let Export { table, scope, versions, .. } = *self.exports.get(&export).ok_or(None)?;

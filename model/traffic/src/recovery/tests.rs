@@ -1,7 +1,4 @@
 //! Tests of recovery programs: random sequences of writes, backups, restores, exports and imports.
-//!
-//! A program's *script* is the test case generated from it,
-//! whose *origins* say for each step where it comes from and what it checks.
 
 use std::collections::BTreeSet;
 
@@ -36,34 +33,18 @@ fn every_step_and_rejection_occurs() {
     assert_eq!((steps.len(), reasons.len()), (27, 6));
 }
 
-#[test]
-fn only_the_steps_that_recover_items_cite_the_recovery_clauses() {
-    let mut cited = BTreeSet::new();
-    for number in 0..100 {
-        for origin in Programs::default().draw(1, number).script().origins() {
-            let is_listed = RECOVERY_CLAUSES.contains(&origin.clause);
-            assert_eq!(is_listed, origin.is_needed_for_recovery, "{origin:?}");
-            cited.extend(is_listed.then_some(origin.clause));
-        }
-    }
-    assert_eq!(cited, RECOVERY_CLAUSES.into());
-}
-
-/// The pairs whose comparison a program's case completes.
+/// The pairs that a program takes to their end.
 fn pairs_of(program: &Program) -> Vec<Pair> {
     assert_eq!(Program::new(program.steps().to_vec()), *program);
-    let script = program.script();
-    let crossings = script.origins().split_inclusive(|it| it.pair.is_some());
-    let pairs = crossings.filter_map(|origins| {
-        let last = origins.last()?;
-        let mut of_last_step = origins.iter().filter(|it| it.step == last.step);
-        last.pair.filter(|_| of_last_step.any(|it| it.compares_items && !it.may_be_empty))
+    let pairs = program.steps().iter().filter_map(|step| match step {
+        Step::Crossed { pair, .. } => Some(*pair),
+        _ => None,
     });
     pairs.collect()
 }
 
 #[test]
-fn every_pair_of_situation_and_path_ends_in_a_comparison_of_items() {
+fn every_pair_of_situation_and_path_occurs() {
     let all = BTreeSet::from_iter(Pair::all());
     let drawn = (0..250).flat_map(|number| pairs_of(&Programs::default().draw(1, number)));
     assert_eq!(&all - &drawn.collect(), BTreeSet::new());
@@ -106,32 +87,9 @@ fn every_situation_has_different_states_before_during_and_after_it() {
             (Situation::ManyBackups, Path::Backup) => 5,
             _ => 3,
         };
-        let program = Program::crossing(path, &[situation], 1).with_shared_waits();
+        let program = Program::crossing(path, &[situation], 1);
         let states = BTreeSet::from_iter(recovered_versions(&program).into_iter().flatten());
         assert!(states.len() >= expected, "{}: {states:?}", pair.name());
-    }
-}
-
-#[test]
-fn sharing_waits_loses_no_step_and_fits_two_paths_into_a_minute() {
-    let is_wait = |step: &&Step| matches!(step, Step::Wait { .. } | Step::WaitForLag);
-    for path in Path::ALL {
-        for (topic, situations) in Situation::TOPICS {
-            let program = Program::crossing(path, situations, 1);
-            let shared = program.with_shared_waits();
-            let [before, after] = [&program, &shared].map(|it| it.steps().iter().filter(|it| !is_wait(it)).count());
-            assert_eq!(before, after, "{path:?} {topic}");
-            // Only an on-demand backup on the side needs more than the minute.
-            let is_short = matches!(path, Path::PointInTime | Path::SystemBackup);
-            let [before, after] = [&program, &shared].map(|it| recovered_versions(it).iter().flatten().count());
-            assert!(before <= after || is_short && *topic == "backups", "{path:?} {topic}");
-            let waits_s = shared.steps().iter().map(|step| match step {
-                Step::Wait { duration_s } => *duration_s,
-                _ => 0,
-            });
-            let is_timed = ["expiry", "edges"].contains(topic);
-            assert!(!is_short || is_timed || waits_s.sum::<u64>() <= 61, "{path:?} {topic}");
-        }
     }
 }
 
@@ -164,18 +122,14 @@ fn only_writes_within_61_seconds_of_a_backup_may_or_may_not_be_in_it() {
             Step::Write { table },
             Step::RestoreBackup { backup: 1, target: NewTable { id: 2, name: 2 }, overrides: Overrides::None },
         ]);
-        // `or_since` in a case file accepts each item as it was at any time since an older version.
-        program.script().case_file("", "", "").contains("or_since")
+        recovered_versions(&program) == [None]
     };
     assert!(!allows_several_versions(61, 61) && allows_several_versions(60, 61) && allows_several_versions(61, 60));
 }
 
 #[test]
 fn shrinking_reduces_steps_data_indexes_and_waits() {
-    let restores_a_time = |program: &Program| {
-        let script = program.script();
-        script.origins().iter().any(|it| it.subject == "point in time")
-    };
+    let restores_a_time = |program: &Program| program.steps().iter().any(|it| matches!(it, Step::RestoreToTime { .. }));
     let mut programs = (0..).map(|number| Programs::default().draw(1, number));
     let mut program = programs.find(restores_a_time).unwrap();
     while let Some(simpler) = program.simplifications().into_iter().find(restores_a_time) {

@@ -294,7 +294,7 @@ impl SharedClock {
 }
 
 fn created_table(request: &Request, answer: &RawAnswer) -> Option<String> {
-    let name = match request.operation.as_str() {
+    let name = match request.operation.name() {
         _ if answer.status != 200 => return None,
         "CreateTable" => "/TableName",
         "ImportTable" => "/TableCreationParameters/TableName",

@@ -76,7 +76,7 @@ impl GuardedTarget {
                 }
             };
             if is_foreign {
-                return Err(refusal(operation, &resource));
+                return Err(refusal(operation.name(), &resource));
             }
         }
         Ok(())

@@ -95,7 +95,8 @@ async fn a_table_that_cannot_be_described_is_looked_for_in_the_listing() {
 
 #[tokio::test]
 async fn what_a_lenient_service_could_apply_to_a_foreign_table_is_not_sent() {
-    let of = |operation: &str, body: &str| Request { body: body.into(), ..Request::of(operation, &json!({})) };
+    let of =
+        |operation: &str, body: &str| Request { body: body.to_owned().into(), ..Request::of(operation, &json!({})) };
     let statement = |table: &str| {
         let text = json!({ "Statement": format!("DELETE FROM \"{table}\" WHERE id = 1") });
         of("BatchExecuteStatement", &format!(r#"{{"Statements": [{text}]}}"#))

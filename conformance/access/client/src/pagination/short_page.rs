@@ -58,7 +58,7 @@ pub struct ShortPage {
 impl ShortPage {
     /// `None` unless the response to `request` is a short page.
     pub fn of(request: &Request, answer: &Answer) -> Option<Self> {
-        let paging = Paging::of(&request.operation)?;
+        let paging = Paging::of(request.operation.name())?;
         let page = answer.json.as_ref()?.as_object()?;
         cursor(page.get(paging.cursor))?;
         let input: Map<String, Value> = serde_json::from_slice(&request.body).ok()?;
@@ -89,7 +89,7 @@ impl ShortPage {
         if let Some(limit) = self.input.get_mut(self.paging.limit) {
             *limit = (self.limit - used).into();
         }
-        Some(Request { body: json!(self.input).to_string().into_bytes(), ..self.request.clone() })
+        Some(Request { body: json!(self.input).to_string().into_bytes().into(), ..self.request.clone() })
     }
 
     /// Appends the response to [`Self::next_request`].

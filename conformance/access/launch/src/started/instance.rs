@@ -202,7 +202,7 @@ impl lookback_client::wrapper::Wrapper for Instance {
                 lock(&self.silent_since).take();
             }
             if let (Err(Unreachable::Broken(_)), None) = (&answer, request.cut) {
-                lock(&self.unanswered_operation).get_or_insert_with(|| request.operation.clone());
+                lock(&self.unanswered_operation).get_or_insert_with(|| request.operation.clone().to_string());
                 let mut broken = lock(&self.broken_requests);
                 if broken.iter().all(|it| it.request.operation != request.operation) {
                     broken.push(BrokenRequest { request: request.clone(), output_bytes });

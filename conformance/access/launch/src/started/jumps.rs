@@ -62,7 +62,7 @@ pub(super) struct Jumps {
 
 impl Jumps {
     pub fn note_call(&mut self, request: &Request, raw: &RawAnswer) {
-        let operation = request.operation.as_str();
+        let operation = request.operation.name();
         let is_about_items = operation.contains("Item") || matches!(operation, "Query" | "Scan");
         // Their bodies are large, and say nothing about work or intervals.
         if is_about_items && operation != "TransactWriteItems" {

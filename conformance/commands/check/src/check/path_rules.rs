@@ -10,6 +10,9 @@ use lookback_case_format::case::rates::sends_load;
 use lookback_case_format::corpus::{Clause, Corpus};
 use lookback_case_format::program::{Action, flattened};
 use lookback_case_format::recovery_paths;
+use lookback_client::Operation::{
+    DeleteBackup, DeleteTable, DescribeContinuousBackups, ListExports, ListImports, UpdateContinuousBackups,
+};
 use lookback_findings::finding::{RecoveryPath, Tier};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -91,11 +94,11 @@ fn own_groups(path: RecoveryPath) -> &'static [&'static str] {
 /// The path whose operation a step calls. The settings of point-in-time recovery are left out, because several paths
 /// need them.
 pub(crate) fn path_of_step(case: &Case, step: &Action) -> Option<RecoveryPath> {
-    let leaves_system_backup = || case.has_call("UpdateContinuousBackups") && case.has_call("DeleteTable");
+    let leaves_system_backup = || case.has_call(UpdateContinuousBackups) && case.has_call(DeleteTable);
     match step.operation() {
-        Some("DeleteBackup") => Some(RecoveryPath::Backup),
-        Some("ListExports") => Some(RecoveryPath::Export),
-        Some("ListImports") => Some(RecoveryPath::Import),
+        Some(DeleteBackup) => Some(RecoveryPath::Backup),
+        Some(ListExports) => Some(RecoveryPath::Export),
+        Some(ListImports) => Some(RecoveryPath::Import),
         _ => match recovery_paths::served_by(case, step)? {
             RecoveryPath::SystemBackup if !leaves_system_backup() => Some(RecoveryPath::Backup),
             path => Some(path),
@@ -107,7 +110,7 @@ fn path_of(case: &Case) -> Option<RecoveryPath> {
     let steps = flattened(&case.steps);
     let mut taken = Vec::from_iter(steps.iter().filter_map(|it| path_of_step(case, it)));
     let last_operation = steps.last().and_then(|it| it.operation());
-    if last_operation.is_some_and(|it| it.ends_with("ContinuousBackups")) {
+    if matches!(last_operation, Some(DescribeContinuousBackups | UpdateContinuousBackups)) {
         taken.push(RecoveryPath::PointInTime);
     }
     let group = case.clause().rsplit_once('-').map_or("", |(it, _)| it);

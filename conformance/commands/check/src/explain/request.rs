@@ -2,6 +2,7 @@
 
 use lookback_case_format::case::step::OtherCaller;
 use lookback_case_format::case::{CallStep, Expectation, Raw};
+use lookback_client::Operation;
 use lookback_findings::json::{Json, anywhere};
 use serde_json::Value;
 
@@ -21,13 +22,18 @@ pub fn for_step(step: &CallStep, variables: &Variables) -> String {
     let expectation = step.until.as_ref().or(step.expect.as_ref());
     match &step.raw {
         Some(raw) => raw_command(step, raw, variables),
-        None => command(&step.call, &step.input, expectation, variables),
+        None => command(step.call, &step.input, expectation, variables),
     }
 }
 
 /// The command that sends `input` to an operation.
-pub fn command(operation: &str, input: &Value, expectation: Option<&Expectation>, variables: &Variables) -> String {
-    let arguments = format!("{} {}", quote(operation), variables.json_word(input));
+pub fn command(
+    operation: Operation,
+    input: &Value,
+    expectation: Option<&Expectation>,
+    variables: &Variables,
+) -> String {
+    let arguments = format!("{} {}", quote(operation.name()), variables.json_word(input));
     // The AWS CLI silently repairs invalid base64, and with it a request that is meant to be rejected.
     let may_be_repaired = expectation.is_some_and(Expectation::wants_error) && has_field(input, is_binary);
     if expectation.is_some_and(Expectation::looks_at_http) {

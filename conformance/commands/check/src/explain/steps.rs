@@ -5,9 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lookback_case_format::bind::mentions;
 use lookback_case_format::case::files::Compress;
+use lookback_case_format::case::generated::{BURST, RATES};
 use lookback_case_format::case::step::OtherCaller;
 use lookback_case_format::case::{CallStep, Expectation, ExportStep, ItemsStep, LetStep, PagesStep, PutStep, Quantity};
 use lookback_case_format::program::{Action, Each};
+use lookback_client::Operation::{self, ExportTableToPointInTime};
 use lookback_findings::json::only_field;
 use lookback_runner::run;
 use serde_json::Value;
@@ -97,7 +99,7 @@ impl ShellScript {
     }
 
     /// Emits a request that prepares the case.
-    pub fn set_up(&mut self, operation: &str, input: &Value) {
+    pub fn set_up(&mut self, operation: Operation, input: &Value) {
         let command = request::command(operation, input, None, &self.variables);
         self.line(&command);
     }
@@ -116,11 +118,11 @@ impl ShellScript {
     }
 
     fn call(&mut self, step: &CallStep) {
-        if ["$rates", "$burst"].contains(&step.call.as_str()) {
+        if [RATES, BURST].contains(&step.call) {
             return self.print_note("Lookback now sends calls at a set rate, which this script cannot do.");
         }
         let caller = request::caller_prefix(step.caller);
-        if step.call == "ExportTableToPointInTime" {
+        if step.call == ExportTableToPointInTime {
             self.export_caller = step.caller;
         }
         let command = request::for_step(step, &self.variables);
@@ -262,7 +264,7 @@ impl ShellScript {
     }
 
     fn pages(&mut self, step: &PagesStep) {
-        let command = request::command(&step.pages, &step.input, None, &self.variables);
+        let command = request::command(step.pages, &step.input, None, &self.variables);
         self.line(&format!(
             "all_pages {} {} {} \\",
             word(&condition::path(&step.collect, &self.variables)),

@@ -10,6 +10,10 @@ use std::collections::BTreeMap;
 
 use lookback_case_format::case::Case;
 use lookback_case_format::corpus::Corpus;
+use lookback_client::Operation;
+use lookback_client::Operation::{
+    ExportTableToPointInTime, ImportTable, RestoreTableToPointInTime, UpdateContinuousBackups,
+};
 use lookback_runner::run::Verdict;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -94,10 +98,10 @@ impl Level {
     pub fn of(case: &Case) -> Option<Self> {
         let level = LEVELS.into_iter().find(|level| level.has(&case.id))?;
         let program = case.program();
-        let uses = |operations: [&str; 2]| operations.iter().any(|it| program.has_call(it));
+        let uses = |operations: [Operation; 2]| operations.into_iter().any(|it| program.has_call(it));
         match level.name {
-            "restores" if uses(["ExportTableToPointInTime", "ImportTable"]) => Self::named("exports"),
-            "restores" if uses(["RestoreTableToPointInTime", "UpdateContinuousBackups"]) => Self::named("rewinds"),
+            "restores" if uses([ExportTableToPointInTime, ImportTable]) => Self::named("exports"),
+            "restores" if uses([RestoreTableToPointInTime, UpdateContinuousBackups]) => Self::named("rewinds"),
             _ => Some(level),
         }
     }

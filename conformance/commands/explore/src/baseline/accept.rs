@@ -26,7 +26,7 @@ pub(super) fn cause_of(part: &DifferingPart) -> Option<DefectCause> {
         DifferenceKind::Accepted => DefectCause::of_lost_check(&difference.expected),
         DifferenceKind::Refused | DifferenceKind::Error | DifferenceKind::Message => {
             let rejection = part.rejection.as_ref()?;
-            Some(DefectCause::of_rejection(&difference.operation, &rejection.error, &rejection.message))
+            Some(DefectCause::of_rejection(difference.operation, &rejection.error, &rejection.message))
         }
         DifferenceKind::Body if difference.tier() != Tier::Data => {
             Some(DefectCause::Member(mask_volatile(&difference.at)))

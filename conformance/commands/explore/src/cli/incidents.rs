@@ -51,7 +51,7 @@ impl ExploreCommand<'_> {
         run.items.causes.iter().any(|report| {
             let cause = &report.cause;
             cause.kind == DifferenceKind::Unanswered
-                && incident.operation.as_ref() == Some(&cause.operation)
+                && incident.operation.as_deref() == Some(cause.operation.name())
                 && (self.is_known_for_target(report)
                     || gate.expects(&cause.to_string())
                     || (self.has_outdated_expectations() && report.is_new()))

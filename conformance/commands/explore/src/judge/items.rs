@@ -24,9 +24,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use lookback_case_format::program::Circumstances;
+use lookback_client::Operation;
 use lookback_client::retry::{ATTEMPTS_MAX, Backoff, STRIKES_MAX};
 use lookback_client::{Request, Target};
-use lookback_protocol::wire::Operation;
 use lookback_runner::run::wait_for_time_of_day;
 use lookback_traffic::program::Program;
 use serde_json::json;
@@ -123,7 +123,7 @@ impl ServicePair {
     /// Polls an unreachable target, and returns whether it responded before the attempts ran out.
     pub(crate) async fn reconnects(&self) -> bool {
         let target = (self.target)();
-        let probe = Request::of(Operation::ListTables.name(), &json!({ "Limit": 1 }));
+        let probe = Request::of(Operation::ListTables, &json!({ "Limit": 1 }));
         Backoff::default().send(target.as_ref(), &probe).await.is_ok()
     }
 

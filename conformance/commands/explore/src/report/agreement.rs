@@ -135,7 +135,7 @@ pub fn text(agreements: &[Agreement], targets_min: usize, target_count: usize) -
 fn write_agreement(text: &mut String, agreement: &Agreement) {
     let cause = &agreement.cause;
     let times = counted(agreement.requests.len(), "time");
-    let operation = &cause.operation;
+    let operation = cause.operation;
     // The kind is named as in the JSON report.
     let quoted_kind = serde_json::to_string(&cause.kind).unwrap_or_default();
     let kind = quoted_kind.trim_matches('"');
@@ -178,7 +178,7 @@ mod tests {
     fn report(target: &str, answers: &[(&str, u64)]) -> ItemReport {
         let cause_report = |(found, count): &(&str, u64)| CauseReport {
             cause: ItemCause {
-                operation: "Query".to_owned(),
+                operation: "Query".into(),
                 kind: DifferenceKind::Message,
                 at: String::new(),
                 expected: "ValidationException: one".to_owned(),

@@ -84,7 +84,7 @@ impl ItemReport {
 fn subject_of(cause: &ItemCause) -> &str {
     let mut names = cause.at.rsplit('/');
     let name = names.find(|it| it.starts_with(char::is_uppercase));
-    name.unwrap_or(&cause.operation)
+    name.unwrap_or(cause.operation.name())
 }
 
 fn add_new(list: &mut Vec<String>, text: String) {

@@ -3,6 +3,7 @@
 //! A [`Side`] is one of the two services that a program of item operations is compared on. `Side::call` uses this for
 //! the steps that ask for all pages. Any other step gets one full page.
 
+use crate::run::side::operation_of;
 use lookback_client::Request;
 use lookback_client::pagination::short_page::ShortPage;
 use lookback_client::pagination::{Cursors, EndlessListing, cursor};
@@ -75,7 +76,7 @@ impl Side {
                 break;
             }
             let next_request = read.request_for(segment, start_key);
-            match self.send(&step.operation, next_request).await {
+            match self.send(operation_of(step), next_request).await {
                 CallOutcome::Answer(answer) if answer.is_ok() => page = *answer,
                 other => return other,
             }

@@ -9,15 +9,15 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
+use lookback_client::Operation;
 use lookback_client::ledger::Ledger;
-use lookback_client::retry::{self, Backoff, is_read};
+use lookback_client::retry::{self, Backoff};
 use lookback_client::wait::grace::Awaited;
 use lookback_client::wait::{Wait, is_active};
 use lookback_client::{Request, Target, Unreachable};
 use lookback_differential::stale::Change;
 use lookback_findings::json::Json;
 use lookback_launch::unfinished::{self, Examination};
-use lookback_protocol::wire::Operation;
 use lookback_reporting::incidents::Incident;
 use lookback_runner::run::{Answer, temporary_error_s};
 use lookback_traffic::program::{Body, FIRST_TABLE, ProgramStep, Reading, SECOND_TABLE};
@@ -213,9 +213,9 @@ impl Side {
         {
             return CallOutcome::Nothing(why);
         }
-        let request = self.request(&step.operation, step.text());
+        let request = self.request(operation_of(step), step.text());
         // The pause before a read counts too.
-        if !is_read(&step.operation) || !pause.is_zero() {
+        if !operation_of(step).is_read() || !pause.is_zero() {
             let request = request.clone();
             lock(&self.changes).push(Change { pause, request });
         }
@@ -224,12 +224,12 @@ impl Side {
             other => return other,
         };
         match operation_of(step) {
-            Some(Operation::UpdateTable | Operation::CreateTable) => {
+            Operation::UpdateTable | Operation::CreateTable => {
                 self.note_arn(table_name(step), &first);
                 self.wait_until_active(table_name(step)).await;
                 CallOutcome::Answer(first)
             }
-            Some(Operation::BatchWriteItem | Operation::BatchGetItem) => self.finish_batch(step, first).await,
+            Operation::BatchWriteItem | Operation::BatchGetItem => self.finish_batch(step, first).await,
             _ => match step.reading {
                 Reading::Pages => self.read_all_pages(step, *first).await,
                 Reading::Whole => self.fill_page(&request, *first).await,
@@ -249,14 +249,14 @@ impl Side {
     /// Repeats a request while the service says that it is not possible yet, as after a change of tags.
     async fn send_until_possible(&self, request: &Request) -> CallOutcome {
         let delay_s = |outcome: &CallOutcome| match outcome {
-            CallOutcome::Answer(answer) => temporary_error_s(&request.operation, answer),
+            CallOutcome::Answer(answer) => temporary_error_s(request.operation, answer),
             _ => None,
         };
         let mut outcome = self.send_request(request).await;
         let Some(limit_s) = delay_s(&outcome) else {
             return outcome;
         };
-        let awaited = Awaited::Response(request.operation.clone());
+        let awaited = Awaited::Response(request.operation.to_string());
         let mut patience = Patience::new(self, awaited, Duration::from_secs_f64(limit_s));
         while patience.pause().await.is_some() {
             outcome = self.send_request(request).await;
@@ -277,7 +277,7 @@ impl Side {
         {
             requested.clone_from(remainder);
             let text = Value::Object(request.clone()).to_string();
-            let mut later = match self.send(&step.operation, text).await {
+            let mut later = match self.send(operation_of(step), text).await {
                 CallOutcome::Answer(later) if later.is_ok() => later,
                 other => return other,
             };
@@ -297,7 +297,7 @@ impl Side {
         let request = json!({ "TableName": name }).to_string();
         let mut wait = Wait::new(self.wait_max);
         while self.timed_out().is_none() {
-            let described = self.send(Operation::DescribeTable.name(), request.clone()).await;
+            let described = self.send(Operation::DescribeTable, request.clone()).await;
             if !may_still_become_active(&described) {
                 return;
             }
@@ -315,7 +315,7 @@ impl Side {
     /// `unfinished`.
     async fn examine_table(&self, name: &str) {
         let input = json!({ "TableName": self.named(name.to_owned()) });
-        let poll = Request::of(Operation::DescribeTable.name(), &input);
+        let poll = Request::of(Operation::DescribeTable, &input);
         let examination = Box::pin(unfinished::examine(self.target.as_ref(), &poll));
         if let Examination::NeverEnds(incident) = examination.await {
             let _ = self.unfinished.set(incident);
@@ -338,12 +338,12 @@ impl Side {
     }
 
     /// The request whose `text` has placeholders for table names.
-    pub(crate) fn request(&self, operation: &str, text: String) -> Request {
-        Request { body: self.named(text).into_bytes(), ..Request::of(operation, &Value::Null) }
+    pub(crate) fn request(&self, operation: Operation, text: String) -> Request {
+        Request { body: self.named(text).into_bytes().into(), ..Request::of(operation, &Value::Null) }
     }
 
     /// Sends a request whose `text` has placeholders for table names.
-    pub(super) async fn send(&self, operation: &str, text: String) -> CallOutcome {
+    pub(super) async fn send(&self, operation: Operation, text: String) -> CallOutcome {
         self.send_request(&self.request(operation, text)).await
     }
 
@@ -359,7 +359,7 @@ impl Side {
         let last = retry::call_watched(self.service(), request, &watch).await;
         let has_got_past = last.is_ok() && !retry::may_have_had_effect(&last);
         if let Some(setback) = first_setback.into_inner().filter(|_| has_got_past) {
-            lock(&self.setbacks).push((request.operation.clone(), setback));
+            lock(&self.setbacks).push((request.operation.to_string(), setback));
         }
         last.into()
     }
@@ -415,8 +415,8 @@ fn may_still_become_active(described: &CallOutcome) -> bool {
 }
 
 /// The operation that a step calls; `None` if the API has none of that name.
-pub(crate) fn operation_of(step: &ProgramStep) -> Option<Operation> {
-    Operation::from_name(&step.operation)
+pub(crate) fn operation_of(step: &ProgramStep) -> Operation {
+    Operation::from(&step.operation)
 }
 
 /// The table that a step names. Falls back to the program's first table if the body is raw text, or has no `TableName`.

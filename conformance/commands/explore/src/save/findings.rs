@@ -94,7 +94,7 @@ impl FailingProgram {
         let difference = &program.difference;
         let step = StepId {
             index: Some(first_check),
-            ..StepId::of_any_call(&format!("steps/{first_check}"), &difference.cause.operation)
+            ..StepId::of_any_call(&format!("steps/{first_check}"), difference.cause.operation)
         };
         let wanted = Wanted::words(&difference.expected);
         let finding = Finding::at("", wanted, Got::words(&difference.found));

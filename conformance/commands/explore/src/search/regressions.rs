@@ -24,12 +24,27 @@ use lookback_judge::stored::outline::by_step;
 use lookback_reproduce::replay::{ReplayOutcome, Replayed};
 use lookback_reproduce::{TrackedFailure, files};
 use lookback_runner::run::{TargetLost, Verdict};
-use lookback_traffic::recovery::RECOVERY_CLAUSES;
 
 use crate::judge::recovery::{FailureGroup, RecoverySummary, SavedFailure};
 use crate::run::Explorer;
 use crate::run::recovery::explanation;
 use crate::save::{Drafts, has_failure_id, is_as_saved};
+
+/// The clauses that saved cases cite for the steps that are needed to recover items.
+const RECOVERY_CLAUSES: [&str; 12] = [
+    "BACKUP-CREATE-008",
+    "CONSISTENCY-001",
+    "SYSTEM-BACKUP-001",
+    "SYSTEM-BACKUP-007",
+    "PITR-RESTORE-011",
+    "EXPORT-FULL-010",
+    "EXPORT-FULL-023",
+    "EXPORT-INCR-011",
+    "IMPORT-028",
+    "IMPORT-030",
+    "IMPORT-031",
+    "IMPORT-033",
+];
 
 /// The cases in the `.json` files of a folder and its subfolders, each with its path as its id. A missing folder has
 /// none.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use lookback_case_format::program::Action;
+use lookback_client::Operation;
 use lookback_in_process::model::Model;
 use lookback_machine::{Feature, Script};
 use serde_json::json;
@@ -17,7 +18,9 @@ fn script_with_wrong_expectation() -> Script {
     let has_backups = true;
     let mut script = Feature::Backups.script(has_backups);
     let mut steps = script.program.steps.iter_mut();
-    let Some(Action::Call(call)) = steps.find(|it| it.operation() == Some("CreateBackup")) else { panic!("no backup") };
+    let Some(Action::Call(call)) = steps.find(|it| it.operation() == Some(Operation::CreateBackup)) else {
+        panic!("no backup")
+    };
     call.input["BackupName"] = json!("?");
     script
 }

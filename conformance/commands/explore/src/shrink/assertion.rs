@@ -16,10 +16,11 @@ use lookback_case_format::case::found::{FOUND, Found};
 use lookback_case_format::case::{Case, load};
 use lookback_case_format::knowledge;
 use lookback_case_format::program::Program;
+use lookback_client::Access;
+use lookback_client::Operation;
 use lookback_findings::finding::{Findings, Tier};
 use lookback_findings::json::Json as _;
 use lookback_in_process::model::Model;
-use lookback_protocol::wire::Operation;
 use lookback_reproduce::{TrackedFailure, case_text, on_model};
 use lookback_runner::run::{CaseResult, Options, Verdict, judge_program, wait_for_time_of_day};
 use lookback_traffic::program::{ProgramStep, Reading};
@@ -209,16 +210,7 @@ async fn run_on(
 fn setup_steps(step: &ProgramStep, outcome: &CallOutcome) -> Vec<Value> {
     let mut call = call_step(step);
     let operation = operation_of(step);
-    let writes_items = matches!(
-        operation,
-        Some(
-            Operation::PutItem
-                | Operation::UpdateItem
-                | Operation::DeleteItem
-                | Operation::BatchWriteItem
-                | Operation::TransactWriteItems
-        )
-    );
+    let writes_items = operation.access() == Access::ItemWrite;
     // A write of items counts even if the model rejects it, because the service may have applied it.
     let may_have_effect = writes_items || (is_write(step) && outcome.is_ok());
     // Only a body that the generator has damaged on purpose is sent as raw text, and such a request changes nothing.
@@ -231,7 +223,7 @@ fn setup_steps(step: &ProgramStep, outcome: &CallOutcome) -> Vec<Value> {
         call.unset("observe");
     }
     let table = call.at("/in/TableName").clone();
-    if operation == Some(Operation::CreateTable)
+    if operation == Operation::CreateTable
         && let Some(placeholder) = table.as_str()
     {
         // Later requests refer to the ARN of the table `${t}` as `${t.arn}`.
@@ -240,7 +232,7 @@ fn setup_steps(step: &ProgramStep, outcome: &CallOutcome) -> Vec<Value> {
     }
     let changes_indexes = call.has("/in/GlobalSecondaryIndexUpdates");
     let mut steps = vec![call];
-    if matches!(operation, Some(Operation::CreateTable | Operation::UpdateTable)) {
+    if matches!(operation, Operation::CreateTable | Operation::UpdateTable) {
         steps.push(json!({ "table": table, "becomes": "ACTIVE", "within_s": ACTIVE_WITHIN_S }));
     }
     if changes_indexes {
@@ -298,7 +290,7 @@ fn checking_steps(shrunk: &ShrunkItemProgram, step: &ProgramStep, response: &Res
     }
 
     let has_consistent_read_option =
-        matches!(operation_of(step), Some(Operation::GetItem | Operation::Query | Operation::Scan));
+        matches!(operation_of(step), Operation::GetItem | Operation::Query | Operation::Scan);
     if is_about_items
         && has_consistent_read_option
         && let Some(input) = check.get_mut("in")
@@ -330,7 +322,7 @@ fn request_step(step: &ProgramStep, cause: &ItemCause) -> Value {
 /// Whether one response to a read may be stale or incomplete, whatever the request asks for.
 fn may_need_retry(shrunk: &ShrunkItemProgram, step: &ProgramStep) -> bool {
     // A batch may leave keys unprocessed.
-    if operation_of(step) == Some(Operation::BatchGetItem) {
+    if operation_of(step) == Operation::BatchGetItem {
         return true;
     }
     let call = call_step(step);

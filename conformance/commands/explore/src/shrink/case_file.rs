@@ -19,7 +19,7 @@ const TABLE_VARIABLES: [&str; 2] = ["t", "u"];
 /// The JSON text of the case file. `command` is the command line that found the difference.
 pub fn text(shrunk: &ShrunkItemProgram, target: &str, command: &str) -> String {
     let ShrunkItemProgram { program, difference, .. } = shrunk;
-    let operation = &difference.cause.operation;
+    let operation = difference.cause.operation;
     // `difference.step` counts all requests of the program, and those begin with one CreateTable for each table.
     let is_in_create_table = difference.step < program.tables.len();
     let steps = if is_in_create_table {
@@ -134,5 +134,5 @@ fn text_with_case_prefix(text: &str) -> String {
 pub fn name(target: &str, shrunk: &ShrunkItemProgram) -> String {
     let cause = &shrunk.difference.cause;
     let description = format!("{cause:?}");
-    format!("{target}-{}-{:08x}", cause.operation.to_lowercase(), crc32fast::hash(description.as_bytes()))
+    format!("{target}-{}-{:08x}", cause.operation.name().to_lowercase(), crc32fast::hash(description.as_bytes()))
 }

@@ -5,8 +5,8 @@
 //! Instead it checks the items of a Scan without segments, and then that the counts of the segments add up to the count
 //! of that Scan.
 
+use lookback_client::Operation;
 use lookback_findings::json::Json as _;
-use lookback_protocol::wire::Operation;
 use lookback_traffic::program::{Body, ProgramStep, Reading};
 use serde_json::{Value, json};
 
@@ -46,7 +46,7 @@ impl ParallelScan {
         if is_consistent {
             request.set("ConsistentRead", true);
         }
-        let scan = Operation::Scan.name();
+        let scan = Operation::Scan;
         let mut steps = Vec::new();
         let mut sum = json!(0);
         for segment in 0..self.segment_count {

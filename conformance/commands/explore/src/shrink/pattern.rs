@@ -15,8 +15,8 @@
 //! `shrunk` is the shrunk item program with its difference, and `check` is the last step of the case, which sends the
 //! request whose response has differed.
 
+use lookback_client::Operation;
 use lookback_findings::json::{Json as _, elements};
-use lookback_protocol::wire::Operation;
 use serde_json::{Value, json};
 
 use super::ShrunkItemProgram;

@@ -94,7 +94,7 @@ impl Checker<'_> {
                 }
             }
             Action::Pages(step) => {
-                self.at("pages").operation(&step.pages);
+                self.at("pages").operation(step.pages.name());
                 self.at("expect").expectation(step.expect.as_ref());
                 self.at("bind").pointers(step.bind.values());
                 self.at("collect").pointers([&step.collect]);
@@ -135,8 +135,8 @@ impl Checker<'_> {
     }
 
     fn call(&mut self, step: &CallStep) {
-        if ![generated::WRITE, generated::RATES, generated::BURST].contains(&step.call.as_str()) {
-            self.at("call").operation(&step.call);
+        if ![generated::WRITE, generated::RATES, generated::BURST].contains(&step.call) {
+            self.at("call").operation(step.call.name());
         }
         self.at("expect").expectation(step.expect.as_ref());
         self.at("until").expectation(step.until.as_ref());

@@ -149,9 +149,6 @@ mod tests {
     #[test]
     fn the_errors_of_other_generators_name_their_line() {
         for (fields, message) in [
-            (r#""programs": {"path": "journal", "seed": 1}"#, "unknown variant `journal`"),
-            (r#""programs": {"path": "backup", "seed": 1, "quick": ["x"]}"#, "no topic x"),
-            (r#""programs": {"path": "backup", "seed": 1}, "steps": []"#, "no `steps`"),
             (r#""story": "journal""#, "no story \"journal\""),
             (r#""story": 1"#, "no story 1"),
             (r#""story": "backup-short", "steps": []"#, "no `steps`"),

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use lookback_client::Operation::UpdateContinuousBackups;
 use lookback_findings::finding::RecoveryPath;
 use lookback_findings::json::Json;
 use lookback_traffic::dataset::{Dataset, Kind};
@@ -101,7 +102,7 @@ fn has_many_items(dataset: &Dataset) -> bool {
 fn logs_its_writes(program: &Program) -> bool {
     let steps = flattened(&program.steps).into_iter();
     let mut early = steps.take_while(|it| !matches!(it, Action::Round(_)));
-    early.any(|it| it.operation() == Some("UpdateContinuousBackups"))
+    early.any(|it| it.operation() == Some(UpdateContinuousBackups))
 }
 
 impl Case {

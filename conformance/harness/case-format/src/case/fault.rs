@@ -3,8 +3,12 @@
 //! A client deals with a fault as real ones do: it tries again until it has an answer. So after its step, a correct
 //! service is in the same state as without the fault, and no other step needs to know of it.
 
+use lookback_client::Operation::{
+    self, BatchWriteItem, CreateBackup, CreateTable, DeleteBackup, DeleteItem, DeleteTable, ExportTableToPointInTime,
+    ImportTable, PutItem, RestoreTableFromBackup, RestoreTableToPointInTime, TransactWriteItems,
+    UpdateContinuousBackups, UpdateTable, UpdateTimeToLive,
+};
 pub use lookback_client::fault::Shutdown;
-use lookback_client::ledger::created_table_pointer;
 use lookback_client::tokens::token_field;
 use lookback_findings::json::{Json, only_field};
 use schemars::JsonSchema;
@@ -12,13 +16,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::CallStep;
-use super::operations::Access;
 use super::walk::{Problem, deserialize_at};
 
 /// The field of a step.
 pub(crate) const FAULT: &str = "fault";
 /// The call that only stops and starts the service.
-pub const RESTART: &str = "$restart";
+pub const RESTART: Operation = Operation::Other("$restart");
 /// An import of so many lines lasts long enough to be seen at work, so its restart waits for that. Any other comes at
 /// once.
 const LARGE_IMPORT_LINES: usize = 1_000;
@@ -71,30 +74,30 @@ pub enum Load {
 }
 
 /// The operations that start work which a restart can interrupt, apart from those that create a table.
-const JOBS: [&str; 4] = ["CreateBackup", "DeleteTable", "ExportTableToPointInTime", "UpdateTable"];
+const JOBS: [Operation; 4] = [CreateBackup, DeleteTable, ExportTableToPointInTime, UpdateTable];
 
 /// The errors by which a service may say that an earlier copy of a request has taken effect.
-pub fn errors_of_repetition(operation: &str) -> &'static [&'static str] {
+pub fn errors_of_repetition(operation: Operation) -> &'static [&'static str] {
     const IN_USE: &str = "ResourceInUseException";
     const NOT_FOUND: &str = "ResourceNotFoundException";
     match operation {
-        "CreateTable" | "ImportTable" => &[IN_USE],
-        "RestoreTableFromBackup" | "RestoreTableToPointInTime" => {
+        CreateTable | ImportTable => &[IN_USE],
+        RestoreTableFromBackup | RestoreTableToPointInTime => {
             &["TableAlreadyExistsException", "TableInUseException", "BackupInUseException"]
         }
-        "DeleteTable" => &[IN_USE, NOT_FOUND],
-        "DeleteBackup" => &["BackupNotFoundException", "BackupInUseException"],
-        "UpdateTable" => &[IN_USE, NOT_FOUND, "LimitExceededException", "ValidationException"],
-        "UpdateTimeToLive" => &["ValidationException"],
+        DeleteTable => &[IN_USE, NOT_FOUND],
+        DeleteBackup => &["BackupNotFoundException", "BackupInUseException"],
+        UpdateTable => &[IN_USE, NOT_FOUND, "LimitExceededException", "ValidationException"],
+        UpdateTimeToLive => &["ValidationException"],
         _ => &[],
     }
 }
 
 /// The errors with which a retry has to wait for an earlier copy of its request.
-pub fn errors_of_overlap(operation: &str) -> &'static [&'static str] {
+pub fn errors_of_overlap(operation: Operation) -> &'static [&'static str] {
     match operation {
-        "CreateBackup" => &["TableInUseException", "BackupInUseException"],
-        "TransactWriteItems" => &["TransactionInProgressException"],
+        CreateBackup => &["TableInUseException", "BackupInUseException"],
+        TransactWriteItems => &["TransactionInProgressException"],
         _ => &[],
     }
 }
@@ -125,22 +128,22 @@ impl Fault {
 
     /// Whether it is known what a call leaves behind after this fault.
     pub fn fits(self, step: &CallStep) -> bool {
-        let (operation, input) = (step.call.as_str(), &step.input);
+        let (operation, input) = (step.call, &step.input);
         if step.expects_error() || step.observe || step.raw.is_some() || step.caller.is_some() {
             return false;
         }
-        if operation == "UpdateTable" && input.get("GlobalSecondaryIndexUpdates").is_none() {
+        if operation == UpdateTable && input.get("GlobalSecondaryIndexUpdates").is_none() {
             return false;
         }
-        let is_job = created_table_pointer(operation).is_some() || JOBS.contains(&operation);
+        let is_job = operation.creates_table() || JOBS.contains(&operation);
         match (self, operation) {
             (Self::CleanStop | Self::Kill, _) => is_job || operation == RESTART,
-            (Self::LostRequest, _) => !operation.starts_with('$'),
+            (Self::LostRequest, _) => !operation.name().starts_with('$'),
             _ if let Some(token) = token_field(operation) => input.get(token).is_some(),
             // A copy that nobody waits for may arrive after the next write or setting.
-            (Self::Disconnect, _) => is_job || operation == "DeleteBackup",
-            (_, "PutItem" | "DeleteItem" | "BatchWriteItem") => !is_conditional(input),
-            (_, "UpdateContinuousBackups") => true,
+            (Self::Disconnect, _) => is_job || operation == DeleteBackup,
+            (_, PutItem | DeleteItem | BatchWriteItem) => !is_conditional(input),
+            (_, UpdateContinuousBackups) => true,
             _ => is_job || !errors_of_repetition(operation).is_empty(),
         }
     }
@@ -154,7 +157,7 @@ fn is_conditional(input: &Value) -> bool {
 /// Deserialises a `call` step and its fault.
 pub(super) fn call_at(pointer: &str, value: &Value) -> Result<(CallStep, Option<Fault>), Problem> {
     let Some(fault) = value.get(FAULT) else {
-        if value.is("call", RESTART) {
+        if value.is("call", RESTART.name()) {
             let message = "`$restart` does not say how to stop the service";
             let help = "add \"fault\": \"clean-stop\" or \"fault\": \"kill\"";
             return Err(Problem::new(pointer, message, help));
@@ -180,7 +183,7 @@ pub(super) fn call_at(pointer: &str, value: &Value) -> Result<(CallStep, Option<
 
 fn check_restart(pointer: &str, step: &CallStep) -> Result<(), Problem> {
     let restart: RestartInput = deserialize_at(pointer, &step.input)?;
-    let is_one_read = |it| only_field(it).is_some_and(|(name, _)| Access::of(name).is_read());
+    let is_one_read = |it| only_field(it).is_some_and(|(name, _)| Operation::from(name).is_read());
     let mut kept = restart.keeps.iter().flatten();
     if let Some(position) = kept.position(|it| !is_one_read(it)) {
         return Err(Problem::new(
@@ -228,9 +231,9 @@ mod tests {
             ("PutItem", json!({}), "kill", at_fault),
             ("CreateTable", json!({}), "kill", None),
             ("CreateTable", json!({}), "crash", at_fault),
-            (RESTART, json!({}), "lost-request", at_fault),
-            (RESTART, keeps_a_change, "kill", Some("/in/keeps/0")),
-            (RESTART, load, "kill", None),
+            (RESTART.name(), json!({}), "lost-request", at_fault),
+            (RESTART.name(), keeps_a_change, "kill", Some("/in/keeps/0")),
+            (RESTART.name(), load, "kill", None),
         ] {
             let step = json!({ "call": call, "in": input, "fault": fault });
             assert_eq!(problem_at(step).as_deref(), pointer, "{call} {fault}");

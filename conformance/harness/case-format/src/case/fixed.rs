@@ -1,14 +1,11 @@
-//! Expands a case file that names a fixed scenario in its field `story`. The steps are those of `corpus/stories/`, or
-//! come from the generator of stories (docs/cases.md).
+//! Expands a case file that names a fixed scenario in its field `story`: the steps come from `corpus/stories/`.
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
 use lookback_formats::Format;
 use lookback_protocol::export::ExportRecord;
 use lookback_protocol::wire::AnswerItem;
-use lookback_traffic::story;
-pub use lookback_traffic::story::ITSELF;
-use lookback_traffic::story::MEANWHILE;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
@@ -17,6 +14,10 @@ use super::walk::{Problem, deserialize_at, reject_generated_fields};
 use crate::corpus::Source;
 
 pub(super) const FIELD: &str = "story";
+/// `"are": [{"$itself": true}]` compares a table or an index with the Scan of that table.
+pub const ITSELF: &str = "$itself";
+/// The field of a case that says, for the position of a call, how many of the writes after it overlap with it.
+pub const MEANWHILE: &str = "meanwhile";
 /// The field of a case that says, for the position of a call, how many of the writes after it are sent at the same
 /// time.
 const TOGETHER: &str = "together";
@@ -24,31 +25,22 @@ const TOGETHER: &str = "together";
 /// lacks.
 pub const DETOURS: &str = "detours";
 
-/// The text of each fixed scenario that is stored as data, by its name. A name means the same in every corpus, so these
-/// are the built-in ones.
-fn stored() -> impl Iterator<Item = (String, String)> {
+/// The text of each fixed scenario, by its name. A name means the same in every corpus, so these are the built-in ones.
+static SCENARIOS: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
     let files = Source::BuiltIn.files("stories").into_iter().flatten();
-    files.filter_map(|(path, text)| {
+    let named = files.filter_map(|(path, text)| {
         let name = path.strip_prefix("stories/")?.strip_suffix(".json")?;
         Some((name.to_owned(), text))
-    })
-}
-
-fn names() -> Vec<String> {
-    story::names().chain(stored().map(|(name, _)| name)).collect()
-}
+    });
+    named.collect()
+});
 
 /// The fields of a fixed scenario's case, without those that describe it.
 fn fields_of(name: &Value) -> Result<Map<String, Value>, Problem> {
-    let generated = name.as_str().and_then(|it| story::case_members(it, ion_line));
-    if let Some(fields) = generated {
-        return Ok(fields);
-    }
-    let (name, text) = stored().find(|(own, _)| name == own).ok_or_else(|| {
-        let help = format!("the stories are {}", names().join(", "));
-        Problem::new("/story", format!("there is no story {name}"), help)
-    })?;
-    serde_json::from_str(&text).map_err(|error| {
+    let Some((name, text)) = name.as_str().and_then(|it| SCENARIOS.get_key_value(it)) else {
+        return Err(Problem::new("/story", format!("there is no story {name}"), "name a file of corpus/stories"));
+    };
+    serde_json::from_str(text).map_err(|error| {
         let message = format!("corpus/stories/{name}.json: {error}");
         Problem::new("/story", message, "fix that file")
     })
@@ -56,7 +48,7 @@ fn fields_of(name: &Value) -> Result<Map<String, Value>, Problem> {
 
 /// The case of a file. `file` has the other fields.
 pub(super) fn expand(name: &Value, file: &Map<String, Value>) -> Result<Value, Problem> {
-    let generated_fields = ["steps", "tables", "buckets", "needs", "datasets", "programs"];
+    let generated_fields = ["steps", "tables", "buckets", "needs", "datasets"];
     reject_generated_fields(FIELD, &generated_fields, file)?;
     let mut case = fields_of(name)?;
     case.extend(file.clone());
@@ -89,8 +81,8 @@ pub fn ion_line(item: &Value) -> String {
 /// Adds the `story` field to the JSON Schema of a case, as a further alternative to `steps`.
 pub(super) fn add_to_schema(schema: &mut schemars::Schema) {
     let field = json!({
-        "description": "Generated tables and steps, in which every key stands for how and when it was written, and what it holds.",
-        "enum": names(),
+        "description": "Only in the catalogue: the name of the file in corpus/stories that has the tables and steps.",
+        "type": "string",
     });
     add_alternative_to_steps(schema, FIELD, field);
     let counts = |how| {

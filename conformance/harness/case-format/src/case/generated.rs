@@ -7,6 +7,7 @@ pub mod history;
 
 use std::num::NonZeroU16;
 
+use lookback_client::Operation;
 use lookback_traffic::dataset::{Activity, Dataset, Index};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -17,11 +18,11 @@ use super::walk::{Problem, deserialize_at};
 use crate::program::Action;
 
 /// The pseudo-operation that, as the `call` of a step, sends a dataset's next batch of writes.
-pub const WRITE: &str = "$write";
+pub const WRITE: Operation = Operation::Other("$write");
 /// The pseudo-operation that sends every documented rate in full.
-pub const RATES: &str = "$rates";
+pub const RATES: Operation = Operation::Other("$rates");
 /// The pseudo-operation that exceeds a documented rate.
-pub const BURST: &str = "$burst";
+pub const BURST: Operation = Operation::Other("$burst");
 pub(super) const HELP: &str = "see `Generated data` in docs/cases.md";
 
 /// The input of `$write`.
@@ -188,7 +189,7 @@ fn check_whole<'a>(
 
 pub(crate) fn check_write(pointer: &str, step: &CallStep) -> Result<WriteInput, Problem> {
     let permitted_part = CallStep {
-        call: step.call.clone(),
+        call: step.call,
         input: step.input.clone(),
         bind: step.bind.clone(),
         note: step.note.clone(),

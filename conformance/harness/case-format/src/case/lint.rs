@@ -92,7 +92,7 @@ fn check_table_names(
                 if let Some(name) = created_table(call)
                     && !has_case_prefix(case, name, prefixed_bindings)
                 {
-                    let operation = &call.call;
+                    let operation = call.call;
                     report(format!("{operation} makes the table {name}; its name must start with ${{case}}"));
                 }
             }
@@ -133,7 +133,7 @@ fn has_case_prefix(case: &Case, name: &str, prefixed_bindings: &BTreeSet<String>
 /// The name of the table that a call is expected to create.
 fn created_table(call: &CallStep) -> Option<&str> {
     let is_rejected = call.final_expectation().is_some_and(super::Expectation::wants_error);
-    let pointer = created_table_pointer(&call.call)?;
+    let pointer = created_table_pointer(call.call)?;
     if is_rejected || call.raw.as_ref().is_some_and(|raw| raw.body.is_some()) {
         return None;
     }

@@ -8,7 +8,7 @@ use serde_json::error::Category;
 use super::error::CaseError;
 use super::locate::{JsonSpans, has_duplicates};
 use super::walk::Problem;
-use super::{Case, check, datasets, expressions, fields, fixed, generated, programs};
+use super::{Case, check, datasets, expressions, fields, fixed, generated};
 
 /// The version of the format of case files.
 pub const VERSION: u32 = 1;
@@ -81,23 +81,19 @@ pub fn read(
         )));
     }
     value.unset("version");
-    let is_wanted = |suffix: &str| is_wanted(&format!("{id}{suffix}"));
-    let expanded = expand(value, &is_wanted).map_err(to_case_error)?;
+    let expanded = expand(value).map_err(to_case_error)?;
     expanded
         .into_iter()
-        .filter(|(suffix, _)| is_wanted(suffix))
+        .filter(|(suffix, _)| is_wanted(&format!("{id}{suffix}")))
         .map(|(suffix, value)| validated_case(format!("{id}{suffix}"), value, validation).map_err(to_case_error))
         .collect()
 }
 
-/// The cases that a file stands for, each with the suffix of its id. Those whose suffix is not wanted may be left out.
-fn expand(mut file: Value, is_wanted: &dyn Fn(&str) -> bool) -> Result<Vec<(String, Value)>, Problem> {
+/// The cases that a file stands for, each with the suffix of its id.
+fn expand(mut file: Value) -> Result<Vec<(String, Value)>, Problem> {
     if let Value::Object(fields) = &mut file {
         if let Some(name) = fields.remove(fixed::FIELD) {
             return Ok(vec![(String::new(), fixed::expand(&name, fields)?)]);
-        }
-        if let Some(listed) = fields.remove(programs::FIELD) {
-            return programs::expand(listed, fields, is_wanted);
         }
         if let Some(kind) = fields.remove(expressions::FIELD) {
             return expressions::expand(&kind, fields);

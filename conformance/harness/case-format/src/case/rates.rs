@@ -1,5 +1,9 @@
 //! The patterns of calls that a step `$rates` sends.
 
+use lookback_client::Operation::{
+    self, CreateBackup, DeleteBackup, DescribeBackup, DescribeContinuousBackups, GetItem, ListBackups,
+    RestoreTableFromBackup,
+};
 use lookback_client::pace::per_second;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -8,14 +12,8 @@ use super::generated::{BURST, RATES};
 use crate::program::{Action, Call, Program};
 
 /// The operations whose rates are judged. Others are only sent beside them.
-pub const LIMITED: [&str; 6] = [
-    "CreateBackup",
-    "DeleteBackup",
-    "DescribeBackup",
-    "ListBackups",
-    "RestoreTableFromBackup",
-    "DescribeContinuousBackups",
-];
+pub const LIMITED: [Operation; 6] =
+    [CreateBackup, DeleteBackup, DescribeBackup, ListBackups, RestoreTableFromBackup, DescribeContinuousBackups];
 /// The pause before a pattern and after an excess, in which a service forgets the calls so far, in seconds.
 pub const QUIET_S: f64 = 2.0;
 
@@ -54,33 +52,33 @@ pub struct Beat {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SameCalls {
-    pub call: String,
+    pub call: Operation,
     #[serde(rename = "in")]
     pub input: Value,
     pub count: u16,
 }
 
 /// The documented calls per second of one of the [`LIMITED`] operations.
-pub fn judged_rate(operation: &str) -> Option<u16> {
-    let rate = per_second(operation).filter(|_| LIMITED.contains(&operation))?;
+pub fn judged_rate(operation: Operation) -> Option<u16> {
+    let rate = per_second(operation.name()).filter(|_| LIMITED.contains(&operation))?;
     u16::try_from(rate).ok()
 }
 
 impl SameCalls {
-    pub fn new(operation: &str, input: Value, count: u16) -> Self {
-        Self { call: operation.to_owned(), input, count }
+    pub fn new(operation: Operation, input: Value, count: u16) -> Self {
+        Self { call: operation, input, count }
     }
 
     /// Ordinary calls about a table and one of its backups.
-    pub fn about(operation: &str, table: &Value, arn: &Value, count: u16) -> Self {
+    pub fn about(operation: Operation, table: &Value, arn: &Value, count: u16) -> Self {
         let input = match operation {
-            "DeleteBackup" => json!({}),
-            "DescribeBackup" => json!({ "BackupArn": arn }),
-            "ListBackups" => json!({ "TableName": table, "Limit": 10 }),
+            DeleteBackup => json!({}),
+            DescribeBackup => json!({ "BackupArn": arn }),
+            ListBackups => json!({ "TableName": table, "Limit": 10 }),
             // Real restores would exceed the quota of 50 at a time (RATE-007). A rejected request counts towards the
             // rate too.
-            "RestoreTableFromBackup" => json!({ "BackupArn": arn, "TargetTableName": table }),
-            "GetItem" => json!({ "TableName": table, "Key": { "pk": { "S": "absent" } } }),
+            RestoreTableFromBackup => json!({ "BackupArn": arn, "TargetTableName": table }),
+            GetItem => json!({ "TableName": table, "Key": { "pk": { "S": "absent" } } }),
             _ => json!({ "TableName": table }),
         };
         Self::new(operation, input, count)
@@ -88,13 +86,13 @@ impl SameCalls {
 }
 
 impl Beat {
-    pub fn count_of(&self, operation: &str) -> usize {
+    pub fn count_of(&self, operation: Operation) -> usize {
         let calls = self.calls.iter().filter(|it| it.call == operation);
         calls.map(|it| usize::from(it.count)).sum()
     }
 
     /// Whether it has more calls of an operation than a second allows. Those may be throttled.
-    pub fn exceeds_rate(&self, operation: &str) -> bool {
+    pub fn exceeds_rate(&self, operation: Operation) -> bool {
         judged_rate(operation).is_some_and(|rate| self.count_of(operation) > rate.into())
     }
 }
@@ -103,7 +101,7 @@ impl RatePattern {
     /// Every documented rate in full and evenly, beside reads of items: a service may count every request towards one
     /// limit.
     pub fn of_full_rates(table: &Value, arn: &Value) -> Self {
-        let calls = LIMITED.into_iter().chain(["GetItem"]).map(|operation| {
+        let calls = LIMITED.into_iter().chain([GetItem]).map(|operation| {
             let count = judged_rate(operation).unwrap_or(10) / BEATS_PER_SECOND;
             SameCalls::about(operation, table, arn, count)
         });
@@ -136,7 +134,7 @@ impl RatePattern {
     }
 
     /// The same without the calls of other operations.
-    pub fn only(mut self, operation: &str) -> Self {
+    pub fn only(mut self, operation: Operation) -> Self {
         for beat in &mut self.beats {
             beat.calls.retain(|it| it.call == operation);
         }

@@ -17,7 +17,6 @@ pub fn text() -> String {
         required.retain(|it| it != "steps");
     }
     schema.insert("oneOf".to_owned(), json!([{ "required": ["steps"] }]));
-    super::programs::add_to_schema(&mut schema);
     super::fixed::add_to_schema(&mut schema);
     super::expressions::add_to_schema(&mut schema);
     // Adds the `version` field of the file format.

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use lookback_client::Operation;
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
@@ -41,7 +42,7 @@ pub struct CallStep {
     /// Or `$rates`, which calls each backup operation at its documented rate for the `TableName` and its `BackupArn`,
     /// and fails on a throttle. `$burst` exceeds the rate of ListBackups for the `TableName`, and is unspecified
     /// without a throttle.
-    pub call: String,
+    pub call: Operation,
     /// The body, DynamoDB JSON 1.0.
     #[serde(rename = "in", default = "empty_object")]
     pub input: Value,
@@ -214,7 +215,7 @@ pub struct ItemsStep {
 impl ItemsStep {
     /// Whether the table is compared with its own Scan.
     pub fn is_of_itself(&self) -> bool {
-        matches!(self.are.as_deref(), Some([only]) if only.get(lookback_traffic::story::ITSELF).is_some())
+        matches!(self.are.as_deref(), Some([only]) if only.get(super::ITSELF).is_some())
     }
 }
 
@@ -223,7 +224,7 @@ impl ItemsStep {
 #[serde(deny_unknown_fields)]
 pub struct PagesStep {
     /// The operation's name.
-    pub pages: String,
+    pub pages: Operation,
     /// The body of the first request.
     #[serde(rename = "in", default = "empty_object")]
     pub input: Value,

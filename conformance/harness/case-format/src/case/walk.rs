@@ -58,7 +58,7 @@ pub fn step_at(pointer: &str, value: &Value) -> Result<Action, Problem> {
 /// Deserialises a `call` step. A malformed `$write` stays a call, which the validation rejects.
 fn call_at(pointer: &str, value: &Value) -> Result<Action, Problem> {
     let (plain, fault) = fault::call_at(pointer, value)?;
-    Ok(match (plain.call.as_str(), fault) {
+    Ok(match (plain.call, fault) {
         (WRITE, None) if let Ok(input) = check_write(pointer, &plain) => {
             let bind = plain.bind.clone();
             Action::Round(Round { input, bind })

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
+use lookback_client::Operation;
 use lookback_protocol::shape::{self, ApiOperation, Kind, Member, Shape};
 use serde::Deserialize;
 
@@ -23,22 +24,22 @@ struct Errors {
     operations: BTreeMap<String, Vec<String>>,
 }
 
-pub(super) fn shapes_of(operation: &str) -> Option<&'static ApiOperation> {
-    shape::api().ok()?.operations.get(operation)
+pub(super) fn shapes_of(operation: Operation) -> Option<&'static ApiOperation> {
+    shape::api().ok()?.operations.get(operation.name())
 }
 
 /// Whether an operation reads or writes items, as those do that consume capacity.
-pub(super) fn is_about_items(operation: &str) -> bool {
+pub(super) fn is_about_items(operation: Operation) -> bool {
     let mut members = shapes_of(operation).into_iter().flat_map(|it| members(&it.input, ""));
     members.any(|it| it.path == "ReturnConsumedCapacity")
 }
 
 /// The errors that an operation has besides the common ones.
-fn own_errors(operation: &str) -> &'static [String] {
-    ERRORS.operations.get(operation).map_or(&[], Vec::as_slice)
+fn own_errors(operation: Operation) -> &'static [String] {
+    ERRORS.operations.get(operation.name()).map_or(&[], Vec::as_slice)
 }
 
-fn paths_in_errors(operation: &str) -> impl Iterator<Item = &'static String> {
+fn paths_in_errors(operation: Operation) -> impl Iterator<Item = &'static String> {
     let errors = own_errors(operation).iter();
     errors.filter_map(|it| ERRORS.members.get(it)).flatten()
 }
@@ -82,24 +83,22 @@ pub fn subjects() -> Vec<ApiSubject> {
     let mut all = Vec::new();
     for (operation, shapes) in shape::api().iter().flat_map(|it| &it.operations) {
         for Declared { path, .. } in members(&shapes.input, "") {
-            let operation = operation.clone();
-            all.push(ApiSubject::Request { operation, path });
+            all.push(ApiSubject::Request { operation: operation.into(), path });
         }
         let of_output = shapes.output.iter().flat_map(|it| members(it, ""));
-        let of_errors = paths_in_errors(operation).cloned();
+        let of_errors = paths_in_errors(operation.into()).cloned();
         for path in of_output.map(|it| it.path).chain(of_errors) {
-            let operation = operation.clone();
-            all.push(ApiSubject::Response { operation, path });
+            all.push(ApiSubject::Response { operation: operation.into(), path });
         }
-        for name in own_errors(operation).iter().chain(&ERRORS.common) {
-            all.push(ApiSubject::Error { operation: operation.clone(), name: name.clone() });
+        for name in own_errors(operation.into()).iter().chain(&ERRORS.common) {
+            all.push(ApiSubject::Error { operation: operation.into(), name: name.clone() });
         }
     }
     all
 }
 
 /// The path of the member that a JSON pointer into a response leads to, or into. `None` if the API has no such member.
-pub(super) fn path_in_response(operation: &str, pointer: &str) -> Option<String> {
+pub(super) fn path_in_response(operation: Operation, pointer: &str) -> Option<String> {
     let segments = || pointer.split('/').skip(1);
     let output = shapes_of(operation)?.output.as_deref()?;
     let in_output = follow(output, segments()).map(|(path, _)| path);
@@ -107,7 +106,7 @@ pub(super) fn path_in_response(operation: &str, pointer: &str) -> Option<String>
 }
 
 /// Whether the API declares a number at this pointer into a response. A time is none.
-pub fn is_number(operation: &str, pointer: &str) -> bool {
+pub fn is_number(operation: Operation, pointer: &str) -> bool {
     let output = shapes_of(operation).and_then(|it| it.output.as_deref());
     let member = output.and_then(|it| follow(it, pointer.split('/').skip(1)));
     member.is_some_and(|(_, shape)| matches!(shape.kind, Kind::Integer(_) | Kind::Long(_) | Kind::Double))
@@ -129,7 +128,7 @@ fn follow<'s>(mut shape: &Shape, segments: impl Iterator<Item = &'s str>) -> Opt
     (!path.is_empty()).then_some((path, shape))
 }
 
-fn path_in_error<'s>(operation: &str, mut segments: impl Iterator<Item = &'s str>) -> Option<String> {
+fn path_in_error<'s>(operation: Operation, mut segments: impl Iterator<Item = &'s str>) -> Option<String> {
     let is_declared = |path: &String| paths_in_errors(operation).any(|it| it == path);
     let mut path = segments.next().map(str::to_owned).filter(is_declared)?;
     // The other segments are indices, or lie inside an item.

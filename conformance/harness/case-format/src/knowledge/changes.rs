@@ -6,6 +6,7 @@
 
 use std::collections::BTreeSet;
 
+use lookback_client::Operation;
 use lookback_findings::json::{Json, elements};
 use serde_json::{Map, Value, json};
 
@@ -26,13 +27,13 @@ pub struct States<'s> {
 }
 
 /// The members that the response to an operation may show in more than one state.
-pub fn changes_of(operation: &str) -> impl Iterator<Item = &'static Change> {
+pub fn changes_of(operation: Operation) -> impl Iterator<Item = &'static Change> {
     let all = TABLE.changes.iter();
-    all.filter(move |it| it.root.name == operation)
+    all.filter(move |it| it.root.name == operation.name())
 }
 
 /// Why the response to a change may lack the member with this path, if it may.
-pub(super) fn reason_for_absence(operation: &str, path: &str) -> Option<&'static str> {
+pub(super) fn reason_for_absence(operation: Operation, path: &str) -> Option<&'static str> {
     let change = changes_of(operation).find(|it| joined(it.root.path, it.member) == path)?;
     let may_be_absent = change.states.contains(&State::Absent);
     may_be_absent.then_some(change.reason)
@@ -40,7 +41,7 @@ pub(super) fn reason_for_absence(operation: &str, path: &str) -> Option<&'static
 
 /// Replaces each changing member of the `expected` response by the allowed value that is nearest to what the service
 /// has `shown`.
-pub fn expect_nearest_state(operation: &str, expected: &mut Value, shown: &Value, states: States<'_>) {
+pub fn expect_nearest_state(operation: Operation, expected: &mut Value, shown: &Value, states: States<'_>) {
     for change in changes_of(operation) {
         let Some(Value::Object(description)) = expected.get_mut(change.root.path) else {
             continue;

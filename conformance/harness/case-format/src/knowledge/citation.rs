@@ -5,10 +5,10 @@
 //! which a read selects them, or of the write that has stored them. Which options and writes matter is known only once
 //! a case has been shrunk, since the failure then needs all that is left.
 
+use lookback_client::Operation;
 use lookback_findings::finding::{Blamed, Finding, Got, Insight, Mismatch, Place, RecoveryPath};
 use lookback_findings::finding::{Kind, StepKind, Tier, Wanted};
 use lookback_protocol::error::ErrorCode;
-use lookback_protocol::wire::Operation;
 use serde_json::Value;
 
 use super::api::{is_about_items, path_in_response};
@@ -79,14 +79,14 @@ const WRITES: [Operation; 5] = [
 /// A call that is left of a case after complete shrinking.
 #[derive(Clone, Copy, Debug)]
 pub struct NeededCall<'c> {
-    pub operation: &'c str,
+    pub operation: Operation,
     /// It may have placeholders for names and values.
     pub request: &'c Value,
 }
 
 impl NeededCall<'_> {
     fn is(&self, operation: Operation) -> bool {
-        self.operation == operation.name()
+        self.operation == operation
     }
 }
 
@@ -119,7 +119,7 @@ pub fn rule_of_shrunk<'f>(finding: &'f Finding, calls: &[NeededCall<'_>]) -> Opt
 
 /// The rule that wrong items in the response to one request break. That is `rule_of_member`, unless options of a read
 /// select them.
-pub fn rule_of_items(operation: &str, request: &Value, rule_of_member: &'static str) -> Option<&'static str> {
+pub fn rule_of_items(operation: Operation, request: &Value, rule_of_member: &'static str) -> Option<&'static str> {
     let options = deciding_options(operation, request);
     if options.is_empty() || !is_item_read(operation) {
         return Some(rule_of_member);
@@ -138,7 +138,7 @@ pub fn rule_of_files(finding: &Finding) -> Option<&'static str> {
 
 struct Citation<'f, 'c> {
     finding: &'f Finding,
-    operation: &'f str,
+    operation: Operation,
     /// The request that has failed, or null if the finding does not have all of it.
     request: Value,
     /// Empty unless the case is minimal.
@@ -148,7 +148,7 @@ struct Citation<'f, 'c> {
 impl<'f, 'c> Citation<'f, 'c> {
     fn new(finding: &'f Finding, needed: &'c [NeededCall<'c>]) -> Self {
         let quoted = finding.request.as_deref().and_then(|it| it.split_once(' '));
-        let own_request = quoted.filter(|(operation, _)| *operation == finding.operation());
+        let own_request = quoted.filter(|(operation, _)| *operation == finding.operation().name());
         let request = own_request.and_then(|(_, body)| body.parse().ok());
         Self { finding, operation: finding.operation(), request: request.unwrap_or_default(), needed }
     }
@@ -168,7 +168,7 @@ impl<'f, 'c> Citation<'f, 'c> {
         let finding = self.finding;
         if finding.is_broken_relation()
             && finding.assertion.is_none()
-            && self.operation != Operation::DescribeTable.name()
+            && self.operation != Operation::DescribeTable
             && let Some(rule) = self.rule_of_member()
         {
             return Some(rule);
@@ -199,7 +199,7 @@ impl<'f, 'c> Citation<'f, 'c> {
         match &finding.place {
             _ if finding.blamed == Blamed::Unjudged => None,
             Place::Status | Place::Error => self.rule_of_outcome(),
-            Place::Rate => table::rule_named(Topic::Rates, self.operation),
+            Place::Rate => table::rule_named(Topic::Rates, self.operation.name()),
             _ if self.has_wrong_stored_items() => self.rule_of_live_items(),
             _ if finding.step.kind == StepKind::Export => rule_of_manifest(finding),
             _ => self.rule_of_member(),
@@ -221,7 +221,7 @@ impl<'f, 'c> Citation<'f, 'c> {
         // A failed import may first show in another field than its status, such as ErrorCount.
         let has_job_failed = finding.got.string().is_some_and(|it| it == "FAILED")
             || matches!(finding.insight, Some(Insight::FailedImport { .. }));
-        if has_job_failed && self.operation == Operation::DescribeImport.name() {
+        if has_job_failed && self.operation == Operation::DescribeImport {
             return Some(RecoveryPath::Import);
         }
         let is_of_items = finding.tier() == Some(Tier::Data) && !finding.got.is_error();
@@ -296,7 +296,7 @@ impl<'f, 'c> Citation<'f, 'c> {
             return Some(rule);
         }
         // A Scan is how a case looks at a table, so the fault is as likely in the write.
-        if is_of_read && self.operation != Operation::Scan.name() {
+        if is_of_read && self.operation != Operation::Scan {
             return Some(table::rows_of(Topic::Response, self.operation).first()?.row.clause);
         }
         Some(DURABLE_WRITES)
@@ -318,7 +318,7 @@ impl<'f, 'c> Citation<'f, 'c> {
     }
 
     fn rule_of_outcome(&self) -> Option<&'static str> {
-        let is_transaction = self.operation == Operation::TransactWriteItems.name();
+        let is_transaction = self.operation == Operation::TransactWriteItems;
         let rejected = |code: ErrorCode| AnswerKind::Rejected(code.name());
         let expected = match &self.finding.wanted {
             _ if self.finding.narrowed().is_wrong_rejection() => AnswerKind::Accepted,
@@ -360,7 +360,7 @@ impl<'f, 'c> Citation<'f, 'c> {
     /// A check may keep an option only because it expects something of the response, so a minimal case does not show
     /// that an option is to blame. Requests about items are shrunk without their expectations.
     fn rule_of_failed_operation(&self, found: AnswerKind<'_>) -> Option<&'static str> {
-        let uses_backup = USES_OF_BACKUPS.iter().any(|it| it.name() == self.operation);
+        let uses_backup = USES_OF_BACKUPS.contains(&self.operation);
         let is_not_found = matches!(found, AnswerKind::Rejected(it) if it.ends_with("NotFoundException"));
         if is_not_found && uses_backup && self.needs(Operation::DeleteTable) {
             return Some(SURVIVAL);
@@ -407,8 +407,8 @@ impl<'f, 'c> Citation<'f, 'c> {
         if finding.is_wrong_rejection() || finding.harm().is_some() {
             return None;
         }
-        if self.operation != Operation::DescribeTable.name() {
-            return table::rule_named(Topic::Restored, self.operation);
+        if self.operation != Operation::DescribeTable {
+            return table::rule_named(Topic::Restored, self.operation.name());
         }
         let path = path_in_response(self.operation, finding.pointer()?)?;
         table::row(Topic::Recovery, self.operation, &path)?.rule()
@@ -426,12 +426,12 @@ pub(super) fn rule_of_manifest(finding: &Finding) -> Option<&'static str> {
         _ => {}
     }
     let files = ["manifest-summary.json", "manifest-files.json"].into_iter();
-    let mut rows = files.flat_map(|it| table::rows_of(Topic::Recovery, it));
+    let mut rows = files.flat_map(|it| table::rows_of(Topic::Recovery, it.into()));
     Some(rows.find(|it| it.path == path)?.row.clause)
 }
 
 /// The rows of the options that select or change what a request is about.
-fn deciding_options(operation: &str, request: &Value) -> Vec<&'static Placed> {
+fn deciding_options(operation: Operation, request: &Value) -> Vec<&'static Placed> {
     let mut options = Survey::of(operation, request).rows_of_options(operation);
     options.retain(|it| !NEUTRAL_OPTIONS.contains(&name_of(it)));
     options
@@ -443,11 +443,11 @@ fn shared_rule(options: &[&Placed]) -> Option<&'static str> {
     options.iter().all(|it| it.row.clause == rule).then_some(rule)
 }
 
-fn is_item_read(operation: &str) -> bool {
-    is_about_items(operation) && WRITES.iter().all(|it| it.name() != operation)
+fn is_item_read(operation: Operation) -> bool {
+    is_about_items(operation) && !WRITES.contains(&operation)
 }
 
-fn row_at(operation: &str, pointer: &str) -> Option<&'static KnowledgeRow> {
+fn row_at(operation: Operation, pointer: &str) -> Option<&'static KnowledgeRow> {
     table::row(Topic::Response, operation, &path_in_response(operation, pointer)?)
 }
 

@@ -10,6 +10,7 @@
 //!
 //! The section `doubts` allows single pairs of outcomes before that. Nothing excuses a server error.
 
+use lookback_client::Operation;
 use lookback_findings::json::Json;
 use lookback_protocol::error::ErrorCode;
 use serde_json::Value;
@@ -61,7 +62,7 @@ pub enum MemberDeviation {
 /// A request whose outcome differs.
 #[derive(Clone, Copy, Debug)]
 pub struct DifferingRequest<'c> {
-    pub operation: &'c str,
+    pub operation: Operation,
     /// With real names in place of any placeholders, or null if it is not JSON.
     pub request: &'c Value,
     /// Whether it names a table that does not exist.
@@ -71,24 +72,24 @@ pub struct DifferingRequest<'c> {
 }
 
 /// The path and the row of the member that `pointer` leads to or into. `None` if the API has no such member.
-fn documented_member(operation: &str, pointer: &str) -> Option<(String, &'static KnowledgeRow)> {
+fn documented_member(operation: Operation, pointer: &str) -> Option<(String, &'static KnowledgeRow)> {
     let row = row_of_member(Topic::Response, operation, pointer)?;
     Some((path_in_response(operation, pointer)?, row))
 }
 
 /// Its row alone, among those of a topic.
-pub fn row_of_member(topic: Topic, operation: &str, pointer: &str) -> Option<&'static KnowledgeRow> {
+pub fn row_of_member(topic: Topic, operation: Operation, pointer: &str) -> Option<&'static KnowledgeRow> {
     let row = table::row(topic, operation, &path_in_response(operation, pointer)?)?;
     (row.class != FieldClass::Undocumented).then_some(row)
 }
 
 /// Whether `pointer` leads to a member of a response that the API does not have.
-pub fn is_unknown_member(operation: &str, pointer: &str) -> bool {
+pub fn is_unknown_member(operation: Operation, pointer: &str) -> bool {
     documented_member(operation, pointer).is_none()
 }
 
 /// The ruling on a member of a response, which `pointer` leads to or into.
-pub fn ruling_of_member(operation: &str, pointer: &str, deviation: MemberDeviation) -> RowRuling {
+pub fn ruling_of_member(operation: Operation, pointer: &str, deviation: MemberDeviation) -> RowRuling {
     let Some((path, row)) = documented_member(operation, pointer) else {
         return RowRuling::UnknownMember;
     };
@@ -122,14 +123,14 @@ pub fn ruling_of_spelling() -> Option<RowRuling> {
 }
 
 /// The ruling on another message for the same error.
-pub fn ruling_of_message(operation: &str, error: &str) -> RowRuling {
+pub fn ruling_of_message(operation: Operation, error: &str) -> RowRuling {
     let record = table::row_of_error(operation, error).and_then(|it| it.message_record);
     record.map_or(RowRuling::Doubt(WORDING), RowRuling::Rule)
 }
 
 /// The rule by which a valid request without options succeeds.
-pub fn rule_of_operation(operation: &str) -> Option<&'static str> {
-    table::rule_named(Topic::Operations, operation)
+pub fn rule_of_operation(operation: Operation) -> Option<&'static str> {
+    table::rule_named(Topic::Operations, operation.name())
 }
 
 /// The ruling on an outcome other than the expected one. `None` if it is wrong, but no row is known to be the broken
@@ -178,19 +179,19 @@ pub fn is_wrongly_valid(expected: AnswerKind<'_>, found: AnswerKind<'_>) -> bool
 }
 
 /// The ruling on an outcome in place of an error, for a request that has nothing unusual.
-pub fn ruling_of_error(operation: &str, error: &str, found: AnswerKind<'_>) -> Option<RowRuling> {
+pub fn ruling_of_error(operation: Operation, error: &str, found: AnswerKind<'_>) -> Option<RowRuling> {
     let row = table::row_of_error(operation, error)?;
     let doubt = row.doubt.filter(|_| found.is_among(&row.alternatives));
     Some(doubt.map_or(RowRuling::Rule(row.clause), RowRuling::Doubt))
 }
 
 /// The rule of a member of a request, which a service must neither ignore nor reject.
-pub fn rule_of_request(operation: &str, path: &str) -> Option<&'static str> {
+pub fn rule_of_request(operation: Operation, path: &str) -> Option<&'static str> {
     Some(table::row(Topic::Request, operation, path)?.clause)
 }
 
 /// The rule of the request's most specific option.
-fn rule_of_options(operation: &str, survey: &Survey<'_>) -> Option<&'static str> {
+fn rule_of_options(operation: Operation, survey: &Survey<'_>) -> Option<&'static str> {
     Some(survey.rows_of_options(operation).pop()?.row.clause)
 }
 

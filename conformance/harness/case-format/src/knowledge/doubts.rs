@@ -1,6 +1,7 @@
 //! The section `doubts` of the table: the outcomes that are allowed in place of the model's, for requests with certain
 //! members or traits.
 
+use lookback_client::Operation;
 use lookback_findings::json::Json;
 
 use super::differences::{AnswerKind, DifferingRequest};
@@ -19,7 +20,7 @@ pub enum Proviso {
 }
 
 /// Whether `found` is allowed in place of `expected`, if the proviso holds.
-pub fn is_allowed(proviso: Proviso, operation: &str, expected: AnswerKind<'_>, found: AnswerKind<'_>) -> bool {
+pub fn is_allowed(proviso: Proviso, operation: Operation, expected: AnswerKind<'_>, found: AnswerKind<'_>) -> bool {
     let condition = match proviso {
         Proviso::AtFirst => "at-first",
         Proviso::InvalidAction => "invalid-action",
@@ -42,12 +43,12 @@ pub(super) fn doubt_about_request(
 }
 
 fn doubts_about<'a>(
-    operation: &'a str,
+    operation: Operation,
     expected: AnswerKind<'a>,
     found: AnswerKind<'a>,
 ) -> impl Iterator<Item = &'static Doubt> + 'a {
     TABLE.doubts.iter().filter(move |doubt| {
-        (doubt.operations.contains(&operation) || doubt.operations.contains(&COMMON))
+        (doubt.operations.contains(&operation.name()) || doubt.operations.contains(&COMMON))
             && expected.is_among(&doubt.model_outcomes)
             && found.is_among(&doubt.service_outcomes)
     })

@@ -3,12 +3,12 @@
 //! A case may rest on a single source, but that these last is documented. So a loss breaks a rule of its own, whatever
 //! its case is about.
 
+use lookback_client::Operation;
 use lookback_findings::finding::{
     Blamed, Finding, Findings, Got, Harm, Kind, Mismatch, RecoveryPath, StepKind, Wanted,
 };
 use lookback_findings::words;
 use lookback_protocol::error::ErrorCode;
-use lookback_protocol::wire::Operation;
 use lookback_reporting::losses::Loss;
 use serde_json::Value;
 
@@ -128,7 +128,7 @@ fn is_overdue(finding: &Finding, clause: &str) -> bool {
     let is_still_there = match &finding.kind {
         Kind::Generated { mismatch, .. } => *mismatch == Mismatch::Extra,
         Kind::Listed { counts, .. } => counts.is_some_and(|it| it.missing + it.changed == 0),
-        _ => finding.operation() == Operation::GetItem.name(),
+        _ => finding.operation() == Operation::GetItem,
     };
     let is_about_expiry = finding.clause.as_deref().unwrap_or(clause) == "TTL-006";
     is_still_there && is_about_expiry && finding.recovery_path().is_none()
@@ -171,7 +171,7 @@ fn what_is_missing(finding: &Finding, all: &[&Finding]) -> Option<Missing> {
     let operation = finding.operation();
     let error = finding.got.reply().and_then(|it| it.error.as_deref());
     let has_error = |code: ErrorCode| error == Some(code.name());
-    let uses_backup = USES_OF_BACKUP.iter().any(|it| it.name() == operation);
+    let uses_backup = USES_OF_BACKUP.contains(&operation);
     if has_error(ErrorCode::BackupNotFoundException) && uses_backup {
         return finding.is_wrong_rejection().then_some(Missing::Backup);
     }
@@ -185,7 +185,7 @@ fn what_is_missing(finding: &Finding, all: &[&Finding]) -> Option<Missing> {
         let names_arn = finding.request.iter().any(|it| it.contains("\"arn:"));
         return (!names_arn).then_some(Missing::Table);
     }
-    if operation == Operation::ListBackups.name() {
+    if operation == Operation::ListBackups {
         return is_list_too_short(finding, all).then_some(Missing::Entry);
     }
     lacks_items(finding, all).then_some(Missing::Item)
@@ -198,7 +198,7 @@ fn expects_table(finding: &Finding) -> bool {
         StepKind::Items { .. } => true,
         StepKind::Table => finding.wanted == Wanted::Status("ACTIVE".to_owned()),
         _ => {
-            let uses_table = is_about_items(operation) || operation == Operation::DescribeTable.name();
+            let uses_table = is_about_items(operation) || operation == Operation::DescribeTable;
             uses_table && finding.is_wrong_rejection()
         }
     }
@@ -208,10 +208,10 @@ fn lacks_items(finding: &Finding, all: &[&Finding]) -> bool {
     match &finding.kind {
         Kind::Generated { mismatch, .. } => *mismatch == Mismatch::Missing,
         Kind::Listed { counts, .. } => counts.is_some_and(|it| it.missing > 0),
-        _ if finding.operation() == Operation::GetItem.name() => {
+        _ if finding.operation() == Operation::GetItem => {
             finding.pointer() == Some("/Item") && finding.got == Got::Nothing
         }
-        _ => finding.operation() == Operation::Scan.name() && is_list_too_short(finding, all),
+        _ => finding.operation() == Operation::Scan && is_list_too_short(finding, all),
     }
 }
 

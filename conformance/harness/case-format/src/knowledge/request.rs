@@ -6,13 +6,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lookback_client::Operation;
 use lookback_findings::json::{Json, elements, only_field};
 use lookback_protocol::error::ErrorCode;
 use lookback_protocol::expression::{Condition, ExpressionKind, Placeholders, Projection, Update};
 use lookback_protocol::item_op::update::check_expression_size;
 use lookback_protocol::shape::{Kind, Shape};
 use lookback_protocol::value::{ITEM_SIZE_BYTES_MAX, item_size_bytes};
-use lookback_protocol::wire::{Operation, Request, WireItem, WireValue, item_from_wire, values_from_wire};
+use lookback_protocol::wire::{self, Request, WireItem, WireValue, item_from_wire, values_from_wire};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -70,7 +71,7 @@ pub(super) struct Survey<'r> {
 }
 
 impl<'r> Survey<'r> {
-    pub fn of(operation: &str, request: &'r Value) -> Self {
+    pub fn of(operation: Operation, request: &'r Value) -> Self {
         let mut survey = Self::default();
         if let Some(shapes) = shapes_of(operation) {
             survey.visit(request, &shapes.input, "");
@@ -172,13 +173,13 @@ impl<'r> Survey<'r> {
     }
 
     /// The rows of its options, from the general to the specific, as the table has them.
-    pub fn rows_of_options(&self, operation: &str) -> Vec<&'static Placed> {
+    pub fn rows_of_options(&self, operation: Operation) -> Vec<&'static Placed> {
         let rows = rows_of(Topic::Request, operation).iter();
         rows.filter(|it| self.options.contains(&it.path)).collect()
     }
 
     /// The first fault of the `request` that was surveyed.
-    pub fn fault(&self, operation: &str, request: &Value) -> Option<RequestFlaw> {
+    pub fn fault(&self, operation: Operation, request: &Value) -> Option<RequestFlaw> {
         self.faults(operation, request).into_iter().next()
     }
 
@@ -189,8 +190,8 @@ impl<'r> Survey<'r> {
         faults.any(|it| it == Some("nesting")) || is_update_too_large(request) == Some(true)
     }
 
-    fn faults(&self, operation: &str, request: &Value) -> Vec<RequestFlaw> {
-        let Some(operation) = Operation::from_name(operation) else {
+    fn faults(&self, operation: Operation, request: &Value) -> Vec<RequestFlaw> {
+        let Some(operation) = wire::Operation::from_name(operation.name()) else {
             return Vec::new();
         };
         let mut faults = Vec::new();
@@ -213,7 +214,7 @@ impl<'r> Survey<'r> {
 }
 
 /// All that makes a request invalid on any table. The reference model stops at the first.
-pub fn flaws_of(operation: &str, request: &Value) -> Vec<RequestFlaw> {
+pub fn flaws_of(operation: Operation, request: &Value) -> Vec<RequestFlaw> {
     Survey::of(operation, request).faults(operation, request)
 }
 

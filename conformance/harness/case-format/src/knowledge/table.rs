@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
+use lookback_client::Operation;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -330,8 +331,8 @@ static PLACED: LazyLock<BTreeMap<Topic, BTreeMap<&str, Vec<Placed>>>> = LazyLock
 });
 
 /// The rows about an operation, in the order of the file.
-pub(super) fn rows_of(topic: Topic, operation: &str) -> &'static [Placed] {
-    match PLACED.get(&topic).and_then(|it| it.get(operation)) {
+pub(super) fn rows_of(topic: Topic, operation: Operation) -> &'static [Placed] {
+    match PLACED.get(&topic).and_then(|it| it.get(operation.name())) {
         Some(rows) => rows,
         // DescribeTable has rows of both topics. Those of a recovery are about restored tables only, so they come
         // second.
@@ -342,7 +343,7 @@ pub(super) fn rows_of(topic: Topic, operation: &str) -> &'static [Placed] {
 
 /// The row of a member, or else that of the nearest member around it. A structure that has neither takes the first row
 /// inside it.
-pub(super) fn row(topic: Topic, operation: &str, path: &str) -> Option<&'static KnowledgeRow> {
+pub(super) fn row(topic: Topic, operation: Operation, path: &str) -> Option<&'static KnowledgeRow> {
     let rows = rows_of(topic, operation);
     let around = rows.iter().filter(|it| below(path, &it.path).is_some());
     let nearest = around.max_by_key(|it| it.path.len());
@@ -350,8 +351,8 @@ pub(super) fn row(topic: Topic, operation: &str, path: &str) -> Option<&'static 
     Some(nearest.or_else(first_inside)?.row)
 }
 
-pub(super) fn row_of_error(operation: &str, name: &str) -> Option<&'static KnowledgeRow> {
-    row(Topic::Errors, operation, name).or_else(|| row(Topic::Errors, COMMON, name))
+pub(super) fn row_of_error(operation: Operation, name: &str) -> Option<&'static KnowledgeRow> {
+    row(Topic::Errors, operation, name).or_else(|| row(Topic::Errors, COMMON.into(), name))
 }
 
 /// The rule of a row in a section without roots.

@@ -20,9 +20,9 @@ mod weight;
 
 fn row_of(subject: &ApiSubject) -> Option<&'static KnowledgeRow> {
     match subject {
-        ApiSubject::Request { operation, path } => table::row(Topic::Request, operation, path),
-        ApiSubject::Response { operation, path } => table::row(Topic::Response, operation, path),
-        ApiSubject::Error { operation, name } => table::row_of_error(operation, name),
+        ApiSubject::Request { operation, path } => table::row(Topic::Request, *operation, path),
+        ApiSubject::Response { operation, path } => table::row(Topic::Response, *operation, path),
+        ApiSubject::Error { operation, name } => table::row_of_error(*operation, name),
     }
 }
 
@@ -86,7 +86,7 @@ fn fields_of_files() -> Vec<String> {
 
 /// Whether a member has a row, holds members that have one, or is a listed part of a member that has one.
 fn is_listed(topic: Topic, operation: &str, path: &str, structure: &str) -> bool {
-    let rows = rows_of(topic, operation);
+    let rows = rows_of(topic, operation.into());
     let name = path.rsplit('/').next().unwrap();
     let is_part = TABLE.parts.contains(&(structure, name));
     rows.iter().any(|placed| {
@@ -107,7 +107,7 @@ fn every_member_and_error_of_the_api_model_has_a_row() {
                 }
             }
         }
-        if rule_of_operation(operation).is_none() {
+        if rule_of_operation(operation.into()).is_none() {
             missing.push(operation.clone());
         }
     }
@@ -131,14 +131,14 @@ fn no_row_covers_a_new_member_or_error() {
     assert!(is_listed_in_request("KeySchema/KeyType", "KeySchemaElement"));
     assert!(!is_listed_in_request("KeySchema/New", "KeySchemaElement"));
     assert!(!is_listed_in_request("Limit", "CreateTableInput"));
-    assert!(table::row_of_error("GetItem", "ResourceInUseException").is_none());
+    assert!(table::row_of_error(Operation::GetItem, "ResourceInUseException").is_none());
 }
 
 #[test]
 fn every_field_of_an_exports_files_has_a_row() {
     for field in fields_of_files() {
         let (file, path) = field.split_once('/').unwrap();
-        assert!(table::row(Topic::Recovery, file, path).is_some(), "{field}");
+        assert!(table::row(Topic::Recovery, file.into(), path).is_some(), "{field}");
     }
 }
 
@@ -153,9 +153,9 @@ fn every_row_is_about_something_in_each_place_of_its_section() {
                 let path = api::joined(root.path, row.path);
                 let whole_path = api::joined(root.name, &path);
                 let subject = match section.topic {
-                    Topic::Request => ApiSubject::Request { operation, path },
-                    Topic::Errors => ApiSubject::Error { operation, name: path },
-                    _ => ApiSubject::Response { operation, path },
+                    Topic::Request => ApiSubject::Request { operation: Operation::from(&operation), path },
+                    Topic::Errors => ApiSubject::Error { operation: Operation::from(&operation), name: path },
+                    _ => ApiSubject::Response { operation: Operation::from(&operation), path },
                 };
                 let is_in_file = files.iter().any(|it| below(it, &whole_path).is_some());
                 assert!(subjects.contains(&subject) || is_in_file, "{subject}");
@@ -169,7 +169,7 @@ fn every_member_that_may_change_is_one_of_its_response() {
     let subjects = subjects();
     for change in &TABLE.changes {
         let subject = ApiSubject::Response {
-            operation: change.root.name.to_owned(),
+            operation: change.root.name.into(),
             path: api::joined(change.root.path, change.member),
         };
         assert!(subjects.contains(&subject), "{subject}");

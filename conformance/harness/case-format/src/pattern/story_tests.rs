@@ -23,7 +23,7 @@ fn a_file_is_named_as_in_s3() {
 #[test]
 fn an_arn_of_a_wrong_form_keeps_its_id() {
     let arn = json!("arn:aws:dynamodb:us-east-1:1:table/music/backup/7");
-    let call = StepKind::Call("CreateBackup".to_owned());
+    let call = StepKind::Call("CreateBackup".into());
     assert_eq!(
         sides(call, "/Arn", &json!({ "$regex": "/0\\d+$" }), &arn),
         ["/Arn: a text that matches `/0\\d+$`", "\"<backup 7 of music>\""]

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
 
+use lookback_client::Operation;
 use lookback_findings::finding::StepKind;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -10,11 +11,11 @@ use serde_json::Value;
 
 use crate::case::fault::{Fault, RESTART, RestartInput};
 use crate::case::generated::{WRITE, WriteInput, data_reference};
-use crate::case::operations::Access;
 use crate::case::{
     CallStep, Expectation, ExportStep, ItemsStep, LetStep, ObjectStep, ObjectsStep, PagesStep, PutStep, Quantity,
     TableStep, WaitStep,
 };
+use lookback_client::Access;
 
 /// One step. A verb that needs nothing more keeps the type of its file.
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
@@ -131,7 +132,7 @@ impl Overlap {
     /// Its field in a case file, and its helper in a test.
     pub fn name(self) -> &'static str {
         match self {
-            Self::Meanwhile => lookback_traffic::story::MEANWHILE,
+            Self::Meanwhile => crate::case::MEANWHILE,
             Self::Together => "together",
         }
     }
@@ -153,20 +154,20 @@ impl Action {
     }
 
     /// The operation and the body of the request that it spells out.
-    pub fn request(&self) -> Option<(&str, &Value)> {
+    pub fn request(&self) -> Option<(Operation, &Value)> {
         match self {
-            Self::Call(it) => Some((&it.call, &it.input)),
-            Self::Pages(it) => Some((&it.pages, &it.input)),
+            Self::Call(it) => Some((it.call, &it.input)),
+            Self::Pages(it) => Some((it.pages, &it.input)),
             _ => None,
         }
     }
 
-    pub fn operation(&self) -> Option<&str> {
+    pub fn operation(&self) -> Option<Operation> {
         Some(self.request()?.0)
     }
 
     pub fn access(&self) -> Option<Access> {
-        Some(match self.operation().map(Access::of)? {
+        Some(match self.operation()?.access() {
             // Only a SELECT has pages.
             Access::Statement if matches!(self, Self::Pages(_)) => Access::ItemRead,
             access => access,
@@ -267,10 +268,10 @@ impl Action {
     pub fn kind(&self) -> StepKind {
         let other = |name: &str| StepKind::Other(name.to_owned());
         match self {
-            Self::Call(it) => StepKind::Call(it.call.clone()),
+            Self::Call(it) => StepKind::Call(it.call),
             Self::Round(_) => StepKind::GeneratedWrites,
             Self::Restart(_) => StepKind::Call(RESTART.to_owned()),
-            Self::Pages(it) => StepKind::Pages(it.pages.clone()),
+            Self::Pages(it) => StepKind::Pages(it.pages),
             Self::Items(it) => StepKind::Items { reads_index: it.index.is_some() },
             Self::Export(_) => StepKind::Export,
             Self::Table(_) => StepKind::Table,
@@ -291,9 +292,9 @@ impl Action {
     /// A short description for reports, such as `CreateBackup` or `wait 5 s`.
     pub fn label(&self) -> String {
         match self {
-            Self::Call(step) => step.call.clone(),
-            Self::Round(_) => WRITE.to_owned(),
-            Self::Restart(_) => RESTART.to_owned(),
+            Self::Call(step) => step.call.to_string(),
+            Self::Round(_) => WRITE.to_owned().to_string(),
+            Self::Restart(_) => RESTART.to_owned().to_string(),
             Self::Wait(step) => match &step.wait_s {
                 Quantity::Number(seconds) => format!("wait {seconds} s"),
                 Quantity::Binding(name) => format!("wait {name} s"),

@@ -1,5 +1,6 @@
 //! Short ways to write steps, for the state machine and the shrinker.
 
+use lookback_client::Operation;
 use serde_json::{Value, json};
 
 use super::{Action, Call};
@@ -26,9 +27,9 @@ pub fn absent(pointer: &str) -> Expectation {
 
 impl Call {
     /// A call that has to succeed.
-    pub fn new(operation: &str, input: Value) -> Self {
+    pub fn new(operation: Operation, input: Value) -> Self {
         let mut call = Self::default();
-        call.plain.call = operation.to_owned();
+        call.plain.call = operation;
         call.plain.input = input;
         call
     }
@@ -108,10 +109,10 @@ pub fn table(name: &str, becomes: &str, within_s: i64) -> Action {
 }
 
 /// Follows a listing to its end, and matches all its entries with a pattern.
-pub fn pages(operation: &str, input: Value, paging: [&str; 3], pattern: Option<Value>) -> Action {
+pub fn pages(operation: Operation, input: Value, paging: [&str; 3], pattern: Option<Value>) -> Action {
     let [collect, cursor, as_input] = paging.map(str::to_owned);
     Action::Pages(PagesStep {
-        pages: operation.to_owned(),
+        pages: operation,
         input,
         collect,
         cursor,

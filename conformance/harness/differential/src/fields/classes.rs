@@ -4,18 +4,19 @@ use std::sync::LazyLock;
 
 pub(super) use lookback_case_format::knowledge::table::{FieldClass, KnowledgeRow, Presence, Section};
 use lookback_case_format::knowledge::table::{Root, TABLE, Topic};
+use lookback_client::Operation::{self, CreateTable, DeleteTable, UpdateTable};
 
 /// The operations that respond with the description of a table that they create, change or delete.
-const TABLE_CHANGES: [&str; 3] = ["CreateTable", "UpdateTable", "DeleteTable"];
+const TABLE_CHANGES: [Operation; 3] = [CreateTable, UpdateTable, DeleteTable];
 
 /// One section for each of the [`TABLE_CHANGES`]. The file spreads their rows over several sections, and a row of one
 /// may be an exception to a row of another, so they have to be looked up together.
 static SECTIONS_OF_TABLE_CHANGES: LazyLock<[Section; 3]> = LazyLock::new(|| TABLE_CHANGES.map(joined_section));
 
-fn joined_section(operation: &'static str) -> Section {
+fn joined_section(operation: Operation) -> Section {
     let mut rows = Vec::new();
     for section in &TABLE.sections {
-        let is_of_operation = section.roots.iter().any(|root| root.name == operation);
+        let is_of_operation = section.roots.iter().any(|root| root.name == operation.name());
         if section.topic == Topic::Response && is_of_operation {
             rows.extend_from_slice(&section.rows);
         }
@@ -23,7 +24,7 @@ fn joined_section(operation: &'static str) -> Section {
     Section {
         topic: Topic::Response,
         subject: "table",
-        roots: vec![Root { name: operation, path: "TableDescription" }],
+        roots: vec![Root { name: operation.name(), path: "TableDescription" }],
         rows,
     }
 }

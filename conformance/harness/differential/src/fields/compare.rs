@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use lookback_case_format::knowledge::changes::selector;
+use lookback_client::Operation;
 use lookback_findings::finding::Finding;
 use serde_json::{Map, Value, json};
 
@@ -20,7 +21,7 @@ const ORDERED_LIST: &str = "HeaderList";
 /// The call whose response is compared.
 #[derive(Clone, Copy)]
 pub(super) struct DescribedCall<'c> {
-    pub operation: &'c str,
+    pub operation: Operation,
     /// What titles call it: the operation, or the name of a file.
     pub name: &'c str,
     pub input: &'c Value,
@@ -34,13 +35,13 @@ pub(super) struct DescribedCall<'c> {
 }
 
 impl<'c> DescribedCall<'c> {
-    pub fn new(operation: &'c str, input: &'c Value, step: usize, now_s: f64) -> Self {
-        Self { operation, name: operation, input, step, now_s, open: &[], line_count: None }
+    pub fn new(operation: Operation, input: &'c Value, step: usize, now_s: f64) -> Self {
+        Self { operation, name: operation.name(), input, step, now_s, open: &[], line_count: None }
     }
 
     /// Whether the comparison is with the files of an export, and not only with a response.
     pub fn is_of_files(&self) -> bool {
-        self.name != self.operation || self.line_count.is_some()
+        self.name != self.operation.name() || self.line_count.is_some()
     }
 }
 

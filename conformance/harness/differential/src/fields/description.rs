@@ -1,7 +1,8 @@
 //! Finds what a request or a response is about: a table, a backup, an export or an import.
 
-use lookback_client::Identities;
+use lookback_client::Operation::CreateBackup;
 use lookback_client::body::table_name;
+use lookback_client::{Identities, Input, Request};
 use lookback_findings::json::Json;
 use serde_json::Value;
 
@@ -38,16 +39,14 @@ pub fn identities_of(arn: &str) -> Identities {
 }
 
 /// The existing table that a request names.
-pub fn source_table(input: &Value) -> Option<&str> {
-    let paths = ["SourceTableName", "SourceTableArn", "TableArn", "TableName"];
-    paths.iter().find_map(|it| input.text(it)).map(table_name)
+pub fn source_table(input: &Input) -> Option<&str> {
+    input.source_table.as_deref().map(table_name)
 }
 
 /// The table that a request makes or changes.
-pub fn changed_table<'i>(operation: &str, input: &'i Value) -> Option<&'i str> {
-    let paths = ["TargetTableName", "/TableCreationParameters/TableName", "TableName"];
-    let table = paths.iter().find_map(|it| input.text(it)).map(table_name);
-    table.filter(|_| operation != "CreateBackup")
+pub fn changed_table(request: &Request) -> Option<&str> {
+    let table = request.input().new_or_named_table().map(table_name);
+    table.filter(|_| request.operation != CreateBackup)
 }
 
 /// The backup, job or table that the model and the service both describe.

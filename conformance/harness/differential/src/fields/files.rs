@@ -1,5 +1,6 @@
 //! Compares the manifests of an export with those of the model, and with its data files.
 
+use lookback_client::Operation::DescribeExport;
 use lookback_findings::finding::{Finding, Got};
 use lookback_findings::json::Json;
 use lookback_findings::verdict::trail::NotCompared::{self, *};
@@ -96,7 +97,7 @@ impl Shadow {
 
     /// The model's description of an export, and its summary.
     async fn export_of_model(&self, input: &Value) -> Option<(Value, Value)> {
-        let mut response = self.ask("DescribeExport", input).await?;
+        let mut response = self.ask(DescribeExport, input).await?;
         let model = response.unset("ExportDescription")?;
         let (bucket, key) = (model.text("S3Bucket")?, model.text("ExportManifest")?);
         let summary = self.read_object(bucket, key).await?;
@@ -117,11 +118,11 @@ impl Shadow {
         let (line_count, mut found) = (document.pointer("/sums/data"), Vec::new());
         let call = DescribedCall {
             line_count,
-            ..DescribedCall::new("DescribeExport", &input, step, self.note_time(service).await?)
+            ..DescribedCall::new(DescribeExport, &input, step, self.note_time(service).await?)
         };
         let counts =
             [model, shown].map(|it| json!({ "ItemCount": it.get("ItemCount").unwrap_or(line_count.unwrap_or(it)) }));
-        for (section, _) in sections_of(call.operation) {
+        for (section, _) in sections_of(call.operation.name()) {
             let mut walk = self.walk(call, section, &["description"], [model, shown], &mut found);
             walk.compare(counts.first(), counts.last());
         }

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use lookback_client::Operation::DescribeContinuousBackups;
 use lookback_findings::json::Json;
 use lookback_findings::margins::{DAY_S, RETENTION_S};
 use serde_json::{Value, json};
@@ -55,7 +56,7 @@ impl Shadow {
     /// Notes the recovery period of a table that is about to be deleted.
     pub(super) async fn note_period(&mut self, table: &str) -> Option<()> {
         let input = json!({ "TableName": table });
-        let recovery = self.ask("DescribeContinuousBackups", &input).await?;
+        let recovery = self.ask(DescribeContinuousBackups, &input).await?;
         let pointer = "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/RecoveryPeriodInDays";
         let period_s = recovery.at(pointer).as_f64()? * DAY_S;
         let id = self.describe_table(table).await.text("TableId")?.to_owned();

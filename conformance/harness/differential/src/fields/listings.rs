@@ -1,5 +1,6 @@
 //! Compares the entries of a listing. Other clients and unanswered requests add entries, so only the known ones count.
 
+use lookback_client::Operation::{ListExports, ListImports};
 use lookback_findings::finding::Finding;
 use lookback_findings::json::Json;
 use lookback_findings::verdict::trail::NotCompared::{self, UnknownToModel};
@@ -36,7 +37,7 @@ struct Page<'p> {
 
 impl<'p> Page<'p> {
     fn of(call: DescribedCall<'p>, response: &'p Value) -> Option<Self> {
-        let (section, _) = sections_of(call.operation).next()?;
+        let (section, _) = sections_of(call.operation.name()).next()?;
         let row = section.rows.iter().find(|it| it.class == FieldClass::Entries)?;
         let (arn_field, size_clause) = match section.subject {
             "backup" => ("BackupArn", "LIST-BACKUPS-012"),
@@ -104,13 +105,13 @@ impl Shadow {
     /// The rule by which the jobs of one table are listed, if this one is of a table that has since been deleted.
     async fn clause_of_earlier_table(&self, page: &Page<'_>, arn: &str) -> Option<&'static str> {
         let clause = match page.call.operation {
-            "ListExports" => "EXPORT-API-016",
-            "ListImports" => "SURVIVAL-010",
+            ListExports => "EXPORT-API-016",
+            ListImports => "SURVIVAL-010",
             _ => return None,
         };
         let listed_table = page.call.input.text("TableArn")?;
         let input = json!({ page.arn_field: arn });
-        let response = self.ask(&page.describing_operation(), &input).await?;
+        let response = self.ask((&page.describing_operation()).into(), &input).await?;
         let job = description(&response);
         let table = self.describe_table(listed_table).await;
         let is_earlier = job.is("TableArn", listed_table) && job.get("TableId") != table.get("TableId");
@@ -205,7 +206,7 @@ impl Shadow {
     /// Whether the model has lost an entry that nobody has deleted. The service may list it a little longer.
     async fn has_expired(&self, page: &Page<'_>, arn: &str) -> bool {
         let input = json!({ page.arn_field: arn });
-        !self.deleted.contains(arn) && self.ask(&page.describing_operation(), &input).await.is_none()
+        !self.deleted.contains(arn) && self.ask((&page.describing_operation()).into(), &input).await.is_none()
     }
 
     /// Adds a finding about the list as a whole.

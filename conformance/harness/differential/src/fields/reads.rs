@@ -6,9 +6,14 @@ use std::sync::Arc;
 use lookback_case_format::knowledge::{self, MemberDeviation};
 use lookback_checker::relations::SOURCE_CLAUSE;
 use lookback_client::Answer;
+use lookback_client::Input;
+use lookback_client::Operation::{
+    self, DescribeBackup, DescribeContinuousBackups, DescribeExport, DescribeImport, DescribeTable, ListBackups,
+    ListExports, ListImports,
+};
 use lookback_client::Request;
 use lookback_findings::finding::Finding;
-use lookback_findings::json::{Json, body_of};
+use lookback_findings::json::Json;
 use lookback_findings::verdict::trail::NotCompared::{self, *};
 use serde_json::{Value, json};
 
@@ -26,14 +31,14 @@ impl Shadow {
         request: &Request,
         answer: &Answer,
     ) -> Result<Vec<Differences>, NotCompared> {
-        let (operation, input) = (&*request.operation, &body_of(request));
-        let table = source_table(input).unwrap_or_default();
-        if operation == "DescribeTable" && !self.copies.contains_key(table) {
+        let (operation, input) = (request.operation, &request.body.json());
+        let table = source_table(request.input()).unwrap_or_default();
+        if operation == DescribeTable && !self.copies.contains_key(table) {
             return Ok(Vec::new());
         }
         let shown = answer.json.as_ref().ok_or(UnusableResponse)?;
         let status = status_of(description(shown));
-        let named = ["BackupArn", "ExportArn", "ImportArn"].iter().find_map(|it| input.text(it));
+        let named = request.input().job_arn();
         let subject = named.and_then(|it| self.memory.arns.get(it)).cloned();
         let has_ended = subject.as_ref().is_some_and(|it| self.memory.ended.contains_key(it));
         let is_system_backup = subject.as_ref().is_some_and(|it| self.system_backups.contains(it));
@@ -51,9 +56,9 @@ impl Shadow {
             // To be in progress again after the end is a difference.
             (_, Some(status)) if is_pending(status) && has_ended => {}
             (_, Some(status)) if is_pending(status) => return Err(InProgress),
-            ("DescribeTable", Some(status)) if status == "ACTIVE" => {}
-            ("DescribeTable", _) => return Err(UnusableResponse),
-            ("DescribeContinuousBackups", _) if self.open_windows.contains(table) => {
+            (DescribeTable, Some(status)) if status == "ACTIVE" => {}
+            (DescribeTable, _) => return Err(UnusableResponse),
+            (DescribeContinuousBackups, _) if self.open_windows.contains(table) => {
                 return Err(OpenRecoveryPeriod);
             }
             _ if is_unknown => return Err(UnknownToModel),
@@ -66,7 +71,7 @@ impl Shadow {
         self.memory.latency_s = self.memory.latency_s.max(took_s);
         // The model's clock is at the request, because it is the lower bound of a time.
         self.advance(now_s - took_s).await.ok_or(UnknownToModel)?;
-        if operation.starts_with("List") {
+        if operation.is_listing() {
             return Ok(vec![self.compare_listing(call, shown).await]);
         }
         let mut model = self.ask(operation, input).await.ok_or(UnknownToModel)?;
@@ -78,7 +83,7 @@ impl Shadow {
             return Ok(vec![Ok(vec![rejection])]);
         }
         let mut all = vec![Ok(self.compare_description(call, &mut model, shown)?)];
-        if operation == "DescribeBackup" && !has_ended {
+        if operation == DescribeBackup && !has_ended {
             all.push(self.writes.wrong_count(step, description(&model), description(shown)));
         }
         let is_final = |it: &&Value| matches!(it.as_str(), Some("AVAILABLE" | "COMPLETED" | "FAILED"));
@@ -91,10 +96,11 @@ impl Shadow {
 
     /// Compares two successful responses.
     fn compare_description(&mut self, call: DescribedCall<'_>, model: &mut Value, shown: &Value) -> Differences {
-        let is_of_table = call.operation == "DescribeTable";
-        let mut open = self.open_fields(call.input);
+        let is_of_table = call.operation == DescribeTable;
+        let input = Input::of(call.input);
+        let mut open = self.open_fields(&input);
         let mut is_imported = false;
-        let copy = self.copies.remove(source_table(call.input).unwrap_or_default());
+        let copy = self.copies.remove(source_table(&input).unwrap_or_default());
         if is_of_table && let Some(copy) = copy {
             open = copy.open;
             is_imported = copy.summary.is_none();
@@ -138,19 +144,19 @@ fn undetermined_fields(model: &Value, shown: &Value) -> Vec<&'static str> {
 
 /// The finding if a listing is called invalid. No state of the service explains that, so it counts wherever the model
 /// accepts the request.
-fn invalid_listing(operation: &str, step: usize, answer: &Answer) -> Option<Finding> {
+fn invalid_listing(operation: Operation, step: usize, answer: &Answer) -> Option<Finding> {
     if answer.error() != Some("ValidationException") || answer.not_implemented().is_some() {
         return None;
     }
     let clause = match operation {
-        "ListBackups" => "LIST-BACKUPS-001",
-        "ListExports" => "EXPORT-API-010",
-        "ListImports" => "IMPORT-043",
+        ListBackups => "LIST-BACKUPS-001",
+        ListExports => "EXPORT-API-010",
+        ListImports => "IMPORT-043",
         _ => return None,
     };
     let assertion = Assertion {
         title: format!("{operation} rejects a valid request"),
-        topic: operation.to_owned(),
+        topic: operation.to_string(),
         step,
         pattern: json!({}),
         ..Assertion::default()
@@ -165,14 +171,14 @@ fn invalid_listing(operation: &str, step: usize, answer: &Answer) -> Option<Find
 /// A backup or a job that has ended can be described for as long as the model can.
 fn rejection(call: DescribedCall<'_>, answer: &Answer) -> Option<Finding> {
     let clause = match call.operation {
-        "DescribeBackup" => "BACKUP-DESCRIBE-010",
-        "DescribeExport" => "SURVIVAL-009",
-        "DescribeImport" => "SURVIVAL-010",
+        DescribeBackup => "BACKUP-DESCRIBE-010",
+        DescribeExport => "SURVIVAL-009",
+        DescribeImport => "SURVIVAL-010",
         _ => return None,
     };
     let assertion = Assertion {
         title: format!("{} rejects an ARN that it has described before", call.operation),
-        topic: call.operation.to_owned(),
+        topic: call.operation.to_string(),
         may_follow_loss: true,
         step: call.step,
         pattern: json!({}),
@@ -189,14 +195,14 @@ fn rejection(call: DescribedCall<'_>, answer: &Answer) -> Option<Finding> {
 fn fit_to_copy(finding: &mut Finding, is_imported: bool) {
     // The rows that were compared cite rules about restores. An imported table follows those of any other table.
     let pointer = finding.pointer().unwrap_or_default();
-    let ruling = knowledge::ruling_of_member("DescribeTable", pointer, MemberDeviation::Value);
+    let ruling = knowledge::ruling_of_member(DescribeTable, pointer, MemberDeviation::Value);
     let rule_of_imported = ruling.rule().unwrap_or(SOURCE_CLAUSE);
     let Some(assertion) = finding.assertion.as_mut().map(Arc::make_mut) else {
         return;
     };
     let kind = if is_imported { "an imported" } else { "a restored" };
     let name = format!("DescribeTable of {kind} table");
-    assertion.title = assertion.title.replacen("DescribeTable", &name, 1);
+    assertion.title = assertion.title.replacen(DescribeTable.name(), &name, 1);
     if is_imported && finding.clause.is_some() {
         finding.clause = Some(rule_of_imported.to_owned());
     }

@@ -1,6 +1,7 @@
 //! Makes a finding of a wrong field: its title, its rule, and the assertion by which a test would show it.
 
 use lookback_case_format::knowledge::changes::changes_of;
+use lookback_client::Operation::RestoreTableToPointInTime;
 use lookback_findings::finding::{Finding, Got, Wanted};
 use serde_json::{Value, json};
 
@@ -70,7 +71,7 @@ impl DescriptionWalk<'_> {
     /// Adds a finding about the current field, where the service has `shown` this.
     pub fn report(&mut self, row: &KnowledgeRow, how: How, wrong: Wrong, shown: Option<&Value>) {
         let is_of_restore_to_time =
-            self.call.operation == "RestoreTableToPointInTime" && self.position.member() == "RestoreSummary";
+            self.call.operation == RestoreTableToPointInTime && self.position.member() == "RestoreSummary";
         let clause = match is_of_restore_to_time {
             true => "PITR-RESTORE-012",
             false => wrong.clause.unwrap_or(row.clause),

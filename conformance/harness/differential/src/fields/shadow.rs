@@ -10,11 +10,10 @@ mod open;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lookback_client::Access;
 use lookback_client::Answer;
-use lookback_client::access::Access;
 use lookback_client::{Caller, Request, Target};
 use lookback_findings::finding::Finding;
-use lookback_findings::json::body_of;
 use lookback_findings::verdict::trail::NotCompared::{self, *};
 use serde_json::Value;
 use tokio::time::Instant;
@@ -100,7 +99,7 @@ impl Shadow {
     /// Takes a request before it is sent.
     pub async fn note_request(&mut self, service: &dyn LiveService, request: &Request) {
         (self.started, self.is_disturbed) = (Some(Instant::now()), false);
-        if request.caller != Caller::Own || Access::of(&request.operation) != Access::Change {
+        if request.caller != Caller::Own || request.operation.access() != Access::Change {
             return;
         }
         let is_retry = |it: &Unsettled| it.request.operation == request.operation && it.request.body == request.body;
@@ -116,15 +115,14 @@ impl Shadow {
         let Some(Unsettled { request, sent_s }) = self.unsettled.take() else {
             return;
         };
-        let input = body_of(&request);
         self.advance(sent_s).await;
-        if self.ask(&request.operation, &input).await.is_some() {
-            self.make_stale(&request.operation, &input);
+        if self.ask(request.operation, &request.body.json()).await.is_some() {
+            self.make_stale(&request);
         }
     }
 
-    fn make_stale(&mut self, operation: &str, input: &Value) {
-        self.stale_tables.extend(changed_table(operation, input).map(str::to_owned));
+    fn make_stale(&mut self, request: &Request) {
+        self.stale_tables.extend(changed_table(request).map(str::to_owned));
     }
 
     /// Takes the last response to a request. One that describes neither a table nor a recovery gets no comparison.
@@ -135,8 +133,8 @@ impl Shadow {
         request: &Request,
         answer: &Answer,
     ) -> Vec<FieldComparison> {
-        let has_fields = sections_of(&request.operation).next().is_some();
-        let mut all = match Access::of(&request.operation) {
+        let has_fields = sections_of(request.operation.name()).next().is_some();
+        let mut all = match request.operation.access() {
             _ if request.caller != Caller::Own => Vec::new(),
             Access::ItemWrite | Access::Statement => {
                 self.writes.note(step, request, answer.is_ok());
@@ -176,7 +174,7 @@ impl Shadow {
     pub(super) fn compare_responses(&mut self, call: DescribedCall<'_>, responses: [&Value; 2]) -> Vec<Finding> {
         let [model, shown] = responses.map(description);
         let mut found = Vec::new();
-        for (section, root) in sections_of(call.operation) {
+        for (section, root) in sections_of(call.operation.name()) {
             let [own, other] = responses.map(|it| it.pointer(&format!("/{root}")));
             let root = Vec::from_iter(root.split('/'));
             if !root.iter().any(|it| call.open.contains(it)) {

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lookback_client::Input;
+use lookback_client::Operation::{CreateTable, DeleteTable, UpdateTable};
 use lookback_findings::json::elements;
 use serde_json::{Value, json};
 
@@ -177,13 +179,13 @@ impl DescriptionWalk<'_> {
             ("DELETED", _) => {
                 return (shown != model).then(|| self.literal(model).by("BACKUP-DELETE-001"));
             }
-            _ if name == "IndexStatus" && self.call.operation != "CreateTable" => {
+            _ if name == "IndexStatus" && self.call.operation != CreateTable => {
                 json!(["CREATING", "UPDATING", "DELETING", "ACTIVE"])
             }
-            _ if self.call.operation == "DeleteTable" => {
+            _ if self.call.operation == DeleteTable => {
                 return (shown != model).then(|| self.literal(model).by("TABLE-012"));
             }
-            _ if self.call.operation == "UpdateTable" => json!(["UPDATING", "ACTIVE"]),
+            _ if self.call.operation == UpdateTable => json!(["UPDATING", "ACTIVE"]),
             (_, Some(ended)) => json!([ended]),
             _ if self.section.subject == "backup" => json!(["CREATING", "AVAILABLE"]),
             _ if self.section.subject == "table" => json!(["CREATING", "ACTIVE"]),
@@ -262,7 +264,7 @@ impl DescriptionWalk<'_> {
         }
         // A wrong time says nothing about what later responses have to show, and no call returns a manifest.
         if (class != FieldClass::Time || wrong.is_none()) && !call.is_of_files() {
-            let source = VariableSource::Response(call.step, call.operation.to_owned(), self.position.pointer());
+            let source = VariableSource::Response(call.step, call.operation.to_string(), self.position.pointer());
             let value = shown.clone();
             self.memory.known.insert(key, KnownValue { value, source });
         }
@@ -321,7 +323,8 @@ impl DescriptionWalk<'_> {
             json!({ operator: format!("${{{variable}}}") }),
         );
         let wrong = wrong.with(variable, clock_before(step, offset_s));
-        let table = source_table(self.call.input).unwrap_or_default();
+        let input = Input::of(self.call.input);
+        let table = source_table(&input).unwrap_or_default();
         let reaches_back = name == "EarliestRestorableDateTime" && shown_s < from_s;
         Some(match reaches_back && self.memory.lengthened.contains(table) {
             true => wrong.by("PITR-CFG-018"),

@@ -10,10 +10,9 @@ use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
 use lookback_case_format::program::{self, Overlap, Program};
+use lookback_client::Access;
 use lookback_client::Request;
-use lookback_client::access::Access;
 use lookback_client::body::{ItemWrite, WriteKind, item_writes, table_name};
-use lookback_findings::json::body_of;
 use serde_json::Value;
 
 /// By how much the times of an export may differ from the service's clock (CONSISTENCY-010).
@@ -57,8 +56,8 @@ pub(super) struct KeyWrites {
 impl KeyWrite {
     fn actions(&self) -> &[KeyAction] {
         self.actions.get_or_init(|| {
-            let input = body_of(&self.request);
-            let writes = item_writes(&self.request.operation, &input);
+            let input = self.request.body.json();
+            let writes = item_writes(self.request.operation, &input);
             writes.iter().map(KeyAction::of).collect()
         })
     }
@@ -101,7 +100,7 @@ impl KeyWrites {
             is_accepted,
             request: request.clone(),
             actions: OnceLock::new(),
-            is_statement: Access::of(&request.operation) == Access::Statement,
+            is_statement: request.operation.access() == Access::Statement,
         });
     }
 

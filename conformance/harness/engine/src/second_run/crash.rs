@@ -40,7 +40,7 @@ impl Engine {
 
     pub(crate) fn note_broken_requests(&self, lease: &Lease<'_>) {
         let broken = lease.instance().map(Instance::take_broken_requests);
-        let operations = broken.into_iter().flatten().map(|it| it.request.operation);
+        let operations = broken.into_iter().flatten().map(|it| it.request.operation.to_string());
         lock(&self.broken_operations).extend(operations);
     }
 
@@ -73,12 +73,13 @@ impl Engine {
     fn crash(&self, instance: &Instance) -> Option<Findings> {
         let broken = instance.take_broken_requests().into_iter().next()?;
         let Request { operation, body, .. } = &broken.request;
-        let has_broken_before = !lock(&self.broken_operations).insert(operation.clone());
+        let has_broken_before = !lock(&self.broken_operations).insert(operation.clone().to_string());
         let has_crashed = instance.has_ended();
         if !has_broken_before || !(has_crashed || is_ordinary(&broken.request)) {
             return None;
         }
-        let step = StepId { kind: StepKind::Crash(operation.clone()), ..StepId::of_any_call("crash", operation) };
+        let step =
+            StepId { kind: StepKind::Crash(operation.clone().to_string()), ..StepId::of_any_call("crash", *operation) };
         let body = shortened(&String::from_utf8_lossy(body), REQUEST_CHARS_MAX);
         let name = &instance.describe().name;
         let crash = Finding {
@@ -112,7 +113,7 @@ fn output(instance: &Instance, broken: &BrokenRequest) -> String {
 }
 
 fn failed(program: &Program, mut run: CaseResult, failure: Findings) -> CaseResult {
-    run.trail.calls.fatal = failure.first().map(|it| it.operation().to_owned());
+    run.trail.calls.fatal = failure.first().map(|it| it.operation().to_string());
     match &program.unspecified {
         // No response counts against a service in such a case. A crash does, and as a failure it can be listed in
         // expectations.

@@ -1,5 +1,6 @@
 //! What the step of a fault can find by itself. Other damage shows in later steps.
 
+use lookback_client::Operation::{self, CreateTable, DeleteTable, DescribeBackup, ImportTable, UpdateTable};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -16,12 +17,12 @@ pub enum Harm {
     /// The service has not come back from a restart.
     FailedRestart,
     /// The job of this operation keeps this status.
-    StuckJob { operation: String, status: String },
+    StuckJob { operation: Operation, status: String },
     /// A retry of this operation, with the same token, has started another job.
-    SecondJob { operation: String },
+    SecondJob { operation: Operation },
     /// The request at this position of `keeps` gets another response. `field` is empty if its subject has gone, or come
     /// back.
-    ChangedDescription { position: usize, operation: String, field: String, has_come_back: bool },
+    ChangedDescription { position: usize, operation: Operation, field: String, has_come_back: bool },
     /// An acknowledged write of the load is missing.
     LostWrite,
     /// An item of the load differs from what was sent, or is there twice.
@@ -62,12 +63,12 @@ impl Harm {
         match self {
             Self::LostTable { .. } | Self::LostWrite | Self::DamagedItem => Some("ITEM-024"),
             Self::PartialTransaction => Some("ITEM-018"),
-            Self::SecondJob { operation } if operation == "ImportTable" => Some("IMPORT-036"),
+            Self::SecondJob { operation } if *operation == ImportTable => Some("IMPORT-036"),
             Self::SecondJob { .. } => Some("EXPORT-API-001"),
-            Self::StuckJob { operation, .. } => match operation.as_str() {
-                "CreateTable" => Some("TABLE-001"),
-                "UpdateTable" => Some("TABLE-011"),
-                "DeleteTable" => Some("TABLE-012"),
+            Self::StuckJob { operation, .. } => match operation {
+                CreateTable => Some("TABLE-001"),
+                UpdateTable => Some("TABLE-011"),
+                DeleteTable => Some("TABLE-012"),
                 _ => None,
             },
             Self::Crash | Self::FailedRestart | Self::ChangedDescription { .. } | Self::WrongIndex { .. } => None,
@@ -79,7 +80,7 @@ impl Harm {
         match self {
             Self::Crash | Self::StuckJob { .. } | Self::SecondJob { .. } => false,
             Self::ChangedDescription { operation, field, has_come_back, .. } => {
-                operation == "DescribeBackup" && field.is_empty() && !has_come_back
+                *operation == DescribeBackup && field.is_empty() && !has_come_back
             }
             _ => true,
         }

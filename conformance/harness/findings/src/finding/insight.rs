@@ -30,12 +30,13 @@ pub enum Insight {
     },
     /// The FailureCode and the FailureMessage of an export or an import that should not have failed.
     Failure { code: String, message: String },
-    /// What the keys of a story say, and each write of one wrong key: when it was made, and its call.
+    /// What the keys or the notes of a fixed scenario say.
     Story {
         sentence: String,
         /// Whether the sentence is more than a count.
         #[serde(default)]
         names_cause: bool,
+        /// Each write of one wrong key. Only stored reports have them.
         writes: Vec<String>,
     },
     /// What the wrong ones among generated items have in common, and the right ones lack.

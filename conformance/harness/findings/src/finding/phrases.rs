@@ -3,6 +3,7 @@
 
 use super::{Blamed, Finding, Got, Kind, Place, Reply, Shown, StepKind, Wanted};
 use crate::json::elements;
+use lookback_client::Operation;
 
 pub(crate) const SAME_ON_LIVE_TABLE: &str = " (a live table shows the same difference)";
 pub const NO_SECOND_EFFECT: &str = "TransactWriteItems to have no effect when its ClientRequestToken is repeated";
@@ -125,7 +126,7 @@ pub fn outcome(finding: &Finding) -> String {
 }
 
 /// The cause of a finding that is not about items, given the words for its parts.
-pub fn cause(finding: &Finding, operation: &str, field: &str, sides: [&str; 2]) -> String {
+pub fn cause(finding: &Finding, operation: Operation, field: &str, sides: [&str; 2]) -> String {
     let [expected, got] = sides;
     match &finding.wanted {
         Wanted::NoSecondEffect => "TransactWriteItems ignores its ClientRequestToken".to_owned(),

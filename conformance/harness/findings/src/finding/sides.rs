@@ -1,5 +1,6 @@
 //! The two sides of a finding: what the case wanted, and what it got.
 
+use lookback_client::Operation::{self, TransactWriteItems};
 use lookback_client::{Answer, shortened};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -60,11 +61,11 @@ pub enum Wanted {
     /// A message in which one of these regular expressions is found.
     Message(Vec<String>),
     /// This operation succeeds.
-    Success(String),
+    Success(Operation),
     /// This operation is rejected as invalid.
-    Invalid(String),
+    Invalid(Operation),
     /// This operation fails its condition.
-    FailedCondition(String),
+    FailedCondition(Operation),
     /// A transaction has no effect when it is repeated with its token.
     NoSecondEffect,
     /// This status of a table or an export.
@@ -88,10 +89,10 @@ impl Wanted {
         Self::Words(text.into())
     }
 
-    pub(super) fn operation(&self) -> Option<&str> {
+    pub(super) fn operation(&self) -> Option<Operation> {
         match self {
-            Self::Success(name) | Self::Invalid(name) | Self::FailedCondition(name) => Some(name),
-            Self::NoSecondEffect => Some("TransactWriteItems"),
+            Self::Success(it) | Self::Invalid(it) | Self::FailedCondition(it) => Some(*it),
+            Self::NoSecondEffect => Some(TransactWriteItems),
             _ => None,
         }
     }

@@ -1,5 +1,6 @@
 //! The step of a case that a finding belongs to.
 
+use lookback_client::Operation;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -21,9 +22,9 @@ pub enum StepKind {
     #[default]
     Preparation,
     /// A call of this operation.
-    Call(String),
+    Call(Operation),
     /// All pages of this operation.
-    Pages(String),
+    Pages(Operation),
     GeneratedWrites,
     Items {
         reads_index: bool,
@@ -43,24 +44,25 @@ impl StepId {
     pub const BESIDE_OTHER_OPERATIONS: &str = "steps/together";
 
     /// A call that is not tied to one step, because timing decides where it shows. `position` says so.
-    pub fn of_any_call(position: &str, operation: &str) -> Self {
+    pub fn of_any_call(position: &str, operation: Operation) -> Self {
         Self {
             position: position.to_owned(),
             index: None,
-            label: operation.to_owned(),
-            kind: StepKind::Call(operation.to_owned()),
+            label: operation.to_string(),
+            kind: StepKind::Call(operation),
         }
     }
 
     /// The operation of the step, or else its name in case files.
-    pub fn operation(&self) -> &str {
+    pub fn operation(&self) -> Operation {
         match &self.kind {
-            StepKind::Call(name) | StepKind::Pages(name) | StepKind::Crash(name) | StepKind::Other(name) => name,
-            StepKind::Preparation => "preparation",
-            StepKind::GeneratedWrites => "$write",
-            StepKind::Items { .. } => "items",
-            StepKind::Export => "export",
-            StepKind::Table => "table",
+            StepKind::Call(operation) | StepKind::Pages(operation) => *operation,
+            StepKind::Crash(name) | StepKind::Other(name) => name.into(),
+            StepKind::Preparation => Operation::Other("preparation"),
+            StepKind::GeneratedWrites => Operation::Other("$write"),
+            StepKind::Items { .. } => Operation::Other("items"),
+            StepKind::Export => Operation::Other("export"),
+            StepKind::Table => Operation::Other("table"),
         }
     }
 

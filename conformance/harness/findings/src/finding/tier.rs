@@ -2,7 +2,8 @@
 
 use std::str::FromStr;
 
-use lookback_client::access::Access;
+use lookback_client::Access;
+use lookback_client::Operation;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -94,11 +95,11 @@ impl Finding {
                 let is_time = pointer.ends_with("/at_s") || pointer.ends_with("/at_us");
                 pointer.is_empty() || (EXPORT_FIELDS.contains(&top_level_field) && !is_time)
             }
-            StepKind::Pages(operation) => reads_items(operation) || is_statement(operation),
-            StepKind::Call(operation) if is_statement(operation) => {
+            StepKind::Pages(operation) => reads_items(*operation) || is_statement(*operation),
+            StepKind::Call(operation) if is_statement(*operation) => {
                 top_level_field == "Items" || pointer.split('/').nth(3) == Some("Item")
             }
-            StepKind::Call(operation) if reads_items(operation) => match &self.wanted {
+            StepKind::Call(operation) if reads_items(*operation) => match &self.wanted {
                 Wanted::Pattern(it) | Wanted::Operator(_, it) if pointer.is_empty() => {
                     json_mentions_any(&it.json, &ITEM_FIELDS)
                 }
@@ -109,12 +110,12 @@ impl Finding {
     }
 }
 
-fn is_statement(operation: &str) -> bool {
-    Access::of(operation) == Access::Statement
+fn is_statement(operation: Operation) -> bool {
+    operation.access() == Access::Statement
 }
 
-pub fn reads_items(operation: &str) -> bool {
-    Access::of(operation) == Access::ItemRead
+pub fn reads_items(operation: Operation) -> bool {
+    operation.access() == Access::ItemRead
 }
 
 /// Whether a JSON text has one of these fields as a name or at the start of a pointer.

@@ -14,7 +14,6 @@ use serde_json::Value;
 
 use super::file::S3File;
 use super::keys::{has_key, may_have_key};
-use crate::json::body_of;
 
 /// If the failure is about items, up to this many writes are all shown.
 const FEW_WRITES: usize = 5;
@@ -244,7 +243,7 @@ impl StoryWrite {
         match &self.written {
             StoryItem::File(file) => file.upload(self.at_s),
             StoryItem::Request { request, remarks } => {
-                vec![self.event(request, remarks, &body_of(request))]
+                vec![self.event(request, remarks, &request.body.json())]
             }
         }
     }
@@ -260,7 +259,7 @@ impl StoryWrite {
             return Vec::new();
         }
         let has_any_key = |value: &Value| keys.iter().any(|key| has_key(value, key));
-        let mut input = body_of(request);
+        let mut input = request.body.json();
         if !has_any_key(&input) {
             return Vec::new();
         }
@@ -270,7 +269,7 @@ impl StoryWrite {
 
     fn event(&self, request: &Request, remarks: &str, input: &Value) -> Event {
         let details = plain::request(input, TableDefinition::Hidden, &|_timestamp| None);
-        Event::new(self.at_s, &request.operation, &format!("{remarks}{details}"))
+        Event::new(self.at_s, request.operation.name(), &format!("{remarks}{details}"))
     }
 }
 

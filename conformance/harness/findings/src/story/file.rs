@@ -6,6 +6,7 @@
 
 use std::io::Read as _;
 
+use lookback_client::Operation;
 use lookback_command::counted;
 use lookback_files::limits::OBJECT;
 use lookback_formats::Format;
@@ -97,7 +98,7 @@ impl S3File {
         } else if needs_header {
             shown.splice(..0, lines.first());
         }
-        self.events(at_s, "PutObject", &shown, lines.len())
+        self.events(at_s, "PutObject".into(), &shown, lines.len())
     }
 
     /// The upload of a short file with all its lines, or else of a long one with their number.
@@ -110,7 +111,7 @@ impl S3File {
             0 => vec![self.upload_without_lines(at_s, "empty")],
             1..=FEW_LINES => {
                 let all: Vec<&Line<'_>> = lines.iter().collect();
-                self.events(at_s, "PutObject", &all, lines.len())
+                self.events(at_s, "PutObject".into(), &all, lines.len())
             }
             count => vec![self.upload_without_lines(at_s, &counted(count, "line"))],
         }
@@ -128,7 +129,7 @@ impl S3File {
         let lines = lines_of(&text);
         let shown = lines_with_keys(&lines, keys);
         if !shown.is_empty() {
-            return self.events(at_s, "GetObject", &shown, lines.len());
+            return self.events(at_s, "GetObject".into(), &shown, lines.len());
         }
         // In a longer file, the search may have missed the key (see `PARSED_LINES_MAX`).
         let is_item_surely_absent = !keys.is_empty() && lines.len() <= PARSED_LINES_MAX;
@@ -143,7 +144,7 @@ impl S3File {
     }
 
     /// One event for each of `lines`. `line_count` is the number of lines in the whole file.
-    fn events(&self, at_s: f64, operation: &str, lines: &[&Line<'_>], line_count: usize) -> Vec<Event> {
+    fn events(&self, at_s: f64, operation: Operation, lines: &[&Line<'_>], line_count: usize) -> Vec<Event> {
         let mut events = Vec::new();
         for line in lines {
             let mut remarks = Vec::from_iter(self.compression().map(str::to_owned));
@@ -157,7 +158,7 @@ impl S3File {
             if !remarks.is_empty() {
                 details += &format!(" ({})", remarks.join(", "));
             }
-            events.push(Event::new(at_s, operation, &format!("{details}: {}", printable(line.text))));
+            events.push(Event::new(at_s, operation.name(), &format!("{details}: {}", printable(line.text))));
         }
         events
     }

@@ -96,7 +96,7 @@ fn field_of_manifest(finding: &Finding) -> Option<&'static str> {
 
 /// Where in S3 a finding is, if it is about files and not about their items.
 fn place_in_files(finding: &Finding) -> Option<String> {
-    let is_of_files = finding.step.kind == StepKind::Export || finding.operation() == "objects";
+    let is_of_files = finding.step.kind == StepKind::Export || finding.operation() == "objects".into();
     let pointer = finding.pointer().filter(|_| is_of_files && finding.kind == Kind::Differs)?;
     let segments = pointer.split('/').skip(1);
     let fields = Vec::from_iter(segments.filter(|it| it.parse::<usize>().is_err()));

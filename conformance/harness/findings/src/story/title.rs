@@ -7,6 +7,9 @@
 //! example, a ListBackups that returns an empty list "lists no backup", although "returns no BackupSummaries" and
 //! "returns a wrong BackupSummaries" would fit too.
 
+use lookback_client::Operation::{
+    self, DescribeExport, DescribeTable, ListBackups, ListExports, ListImports, ListTables, Scan,
+};
 use lookback_command::counted;
 use lookback_reporting::story::plain;
 
@@ -15,11 +18,11 @@ use crate::finding::{Blamed, Finding, Got, Insight, Kind, Mismatch, Place, Recov
 use crate::words;
 
 /// Each List operation, with the field of its response that holds the list, and the noun for one entry.
-const LISTINGS: [(&str, &str, &str); 4] = [
-    ("ListBackups", "BackupSummaries", "backup"),
-    ("ListExports", "ExportSummaries", "export"),
-    ("ListImports", "ImportSummaryList", "import"),
-    ("ListTables", "TableNames", "table"),
+const LISTINGS: [(Operation, &str, &str); 4] = [
+    (ListBackups, "BackupSummaries", "backup"),
+    (ListExports, "ExportSummaries", "export"),
+    (ListImports, "ImportSummaryList", "import"),
+    (ListTables, "TableNames", "table"),
 ];
 
 /// What is wrong, as a sentence.
@@ -159,7 +162,7 @@ fn title_of_failed_job(finding: &Finding) -> Option<String> {
     if finding.blamed.is_live_table() {
         return None;
     }
-    let is_export = finding.step.kind == StepKind::Export || finding.operation().contains("Export");
+    let is_export = finding.step.kind == StepKind::Export || finding.operation().is_about_exports();
     let job = if is_export { "export" } else { "import" };
     if code.is_empty() {
         return Some(format!("an {job} ends as FAILED"));
@@ -186,8 +189,8 @@ fn title_of_poll_without_status(finding: &Finding) -> Option<String> {
         return None;
     }
     let operation = match (&finding.step.kind, &finding.wanted) {
-        (StepKind::Table, Wanted::Status(_)) => "DescribeTable",
-        (StepKind::Export, Wanted::Status(_)) => "DescribeExport",
+        (StepKind::Table, Wanted::Status(_)) => DescribeTable,
+        (StepKind::Export, Wanted::Status(_)) => DescribeExport,
         _ => return None,
     };
     Some(match error_of(&finding.got) {
@@ -236,9 +239,9 @@ fn wrong_field_of_response(finding: &Finding) -> Option<String> {
 /// The title of a step that looks into S3 itself.
 fn title_of_objects(finding: &Finding) -> Option<String> {
     let title = match (finding.operation(), &finding.got) {
-        ("objects", _) => "the bucket has other objects than DynamoDB writes",
-        ("object", Got::Phrase(_) | Got::Reply(_)) => "an object is missing from S3",
-        ("object", _) => "an object in S3 is not as DynamoDB writes it",
+        (Operation::Other("objects"), _) => "the bucket has other objects than DynamoDB writes",
+        (Operation::Other("object"), Got::Phrase(_) | Got::Reply(_)) => "an object is missing from S3",
+        (Operation::Other("object"), _) => "an object in S3 is not as DynamoDB writes it",
         _ => return None,
     };
     Some(title.to_owned())
@@ -368,9 +371,9 @@ fn title_of_rejected_read(finding: &Finding) -> Option<String> {
     }
     let error = error_of(&finding.got)?;
     let read = if finding.is_of_call() {
-        finding.operation().to_owned()
+        finding.operation().to_string()
     } else if finding.is_of_scan() {
-        "Scan".to_owned()
+        Scan.to_string()
     } else {
         words::place(finding)
     };

@@ -4,6 +4,7 @@
 //! report prints. These depend on which wrong item the report takes as its example, and that may change after the run.
 //! So the calls themselves are kept, unless they are too large.
 
+use lookback_client::Operation;
 use lookback_reporting::story::Event;
 use serde_json::Value;
 
@@ -40,7 +41,7 @@ enum Kept {
 #[derive(Debug, PartialEq, Eq)]
 pub enum EarlierCause {
     /// A table is missing because the call that should have made it was rejected.
-    FailedCreation { operation: String, error: String, message: String },
+    FailedCreation { operation: Operation, error: String, message: String },
     /// A listing has a backup that was deleted.
     DeletedBackup,
 }

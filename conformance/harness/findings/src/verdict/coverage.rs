@@ -42,7 +42,7 @@ pub fn of_ending(path: RecoveryPath, verdict: Verdict, reason: &Reason) -> Cover
             path.missing(plain_names(reason), advice)
         }
         ReasonKind::Declared => Coverage::left_out(LACKS),
-        ReasonKind::Refused(operation) => path.without(operation),
+        ReasonKind::Refused(operation) => path.without(operation.into()),
         kind if kind.lacks_buckets() => Coverage::left_out("the lack of S3 (--s3-endpoint)"),
         ReasonKind::Missing(Prerequisite::MovableClock) => Coverage::left_out("--max-wait"),
         ReasonKind::Missing(_) => Coverage::left_out("the test setup"),

@@ -5,8 +5,8 @@
 use std::fmt::{self, Display};
 use std::ops::Deref;
 
+use lookback_client::Operation;
 use lookback_client::Unreachable;
-use lookback_protocol::wire::OPERATION_NAMES;
 
 /// It dereferences to its text. A plain text converts to a reason of the kind [`ReasonKind::Other`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -91,9 +91,8 @@ impl ReasonKind {
         }
     }
 
-    pub fn of_refused(operation: &str) -> Self {
-        let known = OPERATION_NAMES.into_iter().find(|it| *it == operation);
-        known.map_or(Self::Other, Self::Refused)
+    pub fn of_refused(operation: Operation) -> Self {
+        if operation.is_known() { Self::Refused(operation.name()) } else { Self::Other }
     }
 
     pub fn of_unreachable(error: &Unreachable) -> Self {

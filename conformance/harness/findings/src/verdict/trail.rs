@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lookback_client::Operation::{self, CreateTable};
 use lookback_client::{Answer, Request};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -46,7 +47,7 @@ impl CheckId {
         let (step, position) = (&finding.step, finding.step.position.clone());
         match &finding.place {
             _ if step.index.is_none() && !position.is_empty() => {
-                Self { position, subject: CheckSubject::Calls(step.operation().to_owned()) }
+                Self { position, subject: CheckSubject::Calls(step.operation().to_owned().to_string()) }
             }
             Place::Read(read) => Self { position, subject: CheckSubject::of_read(read, finding.aspect) },
             _ => Self::of_step(position),
@@ -80,7 +81,7 @@ pub struct TrailJob {
 /// A request and its response. Long bodies are truncated.
 #[derive(Clone, Debug, PartialEq)]
 pub struct TrailExchange {
-    pub operation: String,
+    pub operation: Operation,
     pub request: String,
     /// The status and the body.
     pub response: Option<(u16, String)>,
@@ -92,7 +93,7 @@ impl TrailExchange {
     pub fn of(request: &Request, answer: Option<&Answer>) -> Self {
         let kept = |body: &[u8]| String::from_utf8_lossy(body.get(..Self::KEPT_BYTES_MAX).unwrap_or(body)).into_owned();
         Self {
-            operation: request.operation.clone(),
+            operation: request.operation,
             request: kept(&request.body),
             response: answer.map(|it| (it.raw.status, kept(&it.raw.body))),
         }
@@ -112,7 +113,7 @@ impl TrailExchange {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct SentRequests {
     /// For each operation, the steps that have sent it, and whether it has succeeded there.
-    by_operation: BTreeMap<String, BTreeMap<String, bool>>,
+    by_operation: BTreeMap<Operation, BTreeMap<String, bool>>,
     /// Whether the run has come to the end of its case.
     pub is_complete: bool,
     /// The operation that has crashed the service.
@@ -120,19 +121,19 @@ pub struct SentRequests {
 }
 
 impl SentRequests {
-    pub fn note(&mut self, operation: &str, position: String, has_succeeded: bool) {
-        let steps = self.by_operation.entry(operation.to_owned()).or_default();
+    pub fn note(&mut self, operation: Operation, position: String, has_succeeded: bool) {
+        let steps = self.by_operation.entry(operation).or_default();
         *steps.entry(position).or_default() |= has_succeeded;
     }
 
-    pub fn has_succeeded(&self, operation: &str) -> bool {
-        let steps = self.by_operation.get(operation);
+    pub fn has_succeeded(&self, operation: Operation) -> bool {
+        let steps = self.by_operation.get(&operation);
         steps.is_some_and(|it| it.values().any(|has_succeeded| *has_succeeded))
     }
 
     /// Whether this run has sent an operation wherever the other has, and with no less success.
-    pub fn cover(&self, other: &Self, operation: &str) -> bool {
-        match [self, other].map(|it| it.by_operation.get(operation)) {
+    pub fn cover(&self, other: &Self, operation: Operation) -> bool {
+        match [self, other].map(|it| it.by_operation.get(&operation)) {
             [own, Some(other)] => {
                 other.iter().all(|(step, has_succeeded)| own.and_then(|it| it.get(step)) >= Some(has_succeeded))
             }
@@ -235,7 +236,7 @@ impl Trail {
     }
 
     pub fn has_created_table(&self) -> bool {
-        self.calls.has_succeeded("CreateTable")
+        self.calls.has_succeeded(CreateTable)
     }
 
     /// Notes that a check was made, which says nothing about these keys.
@@ -264,7 +265,7 @@ impl Trail {
         }
         for (operation, steps) in later.calls.by_operation {
             for (position, has_succeeded) in steps {
-                self.calls.note(&operation, position, has_succeeded);
+                self.calls.note(operation, position, has_succeeded);
             }
         }
         self.calls.is_complete = later.calls.is_complete;

@@ -1,5 +1,6 @@
 //! The likely cause of a regression, whose name `--accept` takes in `check` and in `explore`.
 
+use lookback_client::Operation;
 use lookback_findings::finding::{Blamed, Finding, Place, Tier, checksum, mask_volatile};
 use lookback_findings::words;
 
@@ -57,7 +58,7 @@ impl DefectCause {
     }
 
     /// `error` is a status with the name of an error, such as `HTTP 400 ValidationException`.
-    pub fn of_rejection(operation: &str, error: &str, message: &str) -> Self {
+    pub fn of_rejection(operation: Operation, error: &str, message: &str) -> Self {
         let titled = || Self::Title(mask_volatile(&words::rejection(operation, error)), None);
         gist(message).map_or_else(titled, Self::Message)
     }

@@ -10,9 +10,9 @@
 //! | has another member, refusal or message anywhere else, or adds a member that no SDK reads | note | note |
 
 use lookback_case_format::knowledge::{Weight, clause, is_unknown_member};
+use lookback_client::Operation;
 use lookback_findings::finding::{Finding, StepKind, Tier, Wanted};
 use lookback_protocol::error::ErrorCode;
-use lookback_protocol::wire::Operation;
 
 use super::RunDefect;
 
@@ -77,7 +77,7 @@ fn lets_forbidden_write_through(finding: &Finding) -> bool {
     match &finding.wanted {
         Wanted::NoSecondEffect => true,
         _ if !finding.is_wrong_acceptance() => false,
-        _ if finding.operation() == Operation::DeleteTable.name() => true,
+        _ if finding.operation() == Operation::DeleteTable => true,
         Wanted::FailedCondition(_) => true,
         Wanted::Error(names) => names.iter().all(|it| protects_items(it)),
         _ => false,
@@ -96,7 +96,7 @@ fn is_of_recovery(finding: &Finding, rule: Option<&str>) -> bool {
     let operation = finding.operation();
     finding.recovery_path().is_some()
         || finding.step.kind == StepKind::Export
-        || WORDS_OF_RECOVERY.iter().any(|it| operation.contains(it))
+        || WORDS_OF_RECOVERY.iter().any(|it| operation.name().contains(it))
         || group.is_some_and(|it| GROUPS_OF_RECOVERY.contains(&it))
 }
 
@@ -106,7 +106,7 @@ mod tests {
     use lookback_findings::finding::{Got, Place, Reply, StepId};
 
     fn of_call(operation: &str, mut finding: Finding) -> Finding {
-        finding.step = StepId::of_any_call("steps/0", operation);
+        finding.step = StepId::of_any_call("steps/0", operation.into());
         finding
     }
 

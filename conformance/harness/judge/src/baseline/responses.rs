@@ -1,6 +1,7 @@
 //! Looks up what one build has answered at the place where the other has a finding.
 
 use lookback_case_format::pattern::difference::shortened;
+use lookback_client::Operation::DescribeExport;
 use lookback_findings::finding::{Finding, Got, Kind, Place, Shown, StepKind, Wanted, mask_volatile};
 use lookback_findings::verdict::trail::TrailExchange;
 use serde_json::Value;
@@ -94,13 +95,13 @@ fn exchange_at<'r>(run: &'r CheckedRun, wrong: &CheckedRun, finding: &Finding) -
     let mut of_wrong = wrong.run.trail.exchanges.iter();
     let (position, _) = of_wrong.find(|(_, it)| it.request_text().starts_with(start))?;
     let exchange = exchanges.get(position)?;
-    request.starts_with(&exchange.operation).then_some(exchange)
+    request.starts_with(exchange.operation.name()).then_some(exchange)
 }
 
 /// Where the field of a finding is in the response of its step. A step that reads an export judges a document, of which
 /// only the member `description` is in that response. `None` for the other members, which come from the files.
 fn pointer_in_response(exchange: &TrailExchange, pointer: &str) -> Option<String> {
-    if exchange.operation != "DescribeExport" || pointer.starts_with(EXPORT_DESCRIPTION) {
+    if exchange.operation != DescribeExport || pointer.starts_with(EXPORT_DESCRIPTION) {
         return Some(pointer.to_owned());
     }
     Some(format!("{EXPORT_DESCRIPTION}{}", pointer.strip_prefix("/description")?))

@@ -97,7 +97,7 @@ impl<D> CheckResults<D> {
             return None;
         }
         let has_same_responses = match &id.subject {
-            CheckSubject::Calls(operation) => self.calls.cover(&other.calls, operation),
+            CheckSubject::Calls(operation) => self.calls.cover(&other.calls, operation.into()),
             _ => true,
         };
         has_same_responses.then_some(const { &CheckedResult::RIGHT })

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use lookback_client::Operation;
 use lookback_client::{Answer, RawAnswer};
 use lookback_findings::equality::key_text;
 use lookback_findings::finding::{Blamed, Findings, Got, Place, Read, ReadBy, RecoveryPath, StepId, StepKind, Wanted};
@@ -61,7 +62,7 @@ fn response_of(expectation: &Value, status: u16, body: &Value) -> (StepKind, Vec
         clause: None,
     });
     let findings = response::findings(&serde_json::from_value(expectation.clone()).unwrap(), &answer);
-    (StepKind::Call("GetItem".to_owned()), findings)
+    (StepKind::Call("GetItem".into()), findings)
 }
 
 fn is_worse(baseline: &CheckedRun, change: &CheckedRun) -> bool {
@@ -178,9 +179,9 @@ fn what_the_baseline_has_not_checked_is_not_right() {
 fn a_relation_holds_only_in_responses_that_the_baseline_has_got() {
     let run = |has_succeeded: bool, is_broken: bool| {
         run_of(vec![items("a1 b1 c1", BACKUP)], |trail| {
-            trail.calls.note("Scan", "steps/0".to_owned(), has_succeeded);
+            trail.calls.note(Operation::Scan, "steps/0".to_owned(), has_succeeded);
             trail.further_findings.extend(is_broken.then(|| Finding {
-                step: StepId::of_any_call("steps/any", "Scan"),
+                step: StepId::of_any_call("steps/any", Operation::Scan),
                 ..Finding::at("/Count", Wanted::Absent, Got::Nothing)
             }));
         })

@@ -7,6 +7,7 @@
 
 use std::collections::BTreeMap;
 
+use lookback_client::Operation::Scan;
 use lookback_findings::equality::{Canonical, are_equal, canonical_item};
 use lookback_findings::finding::{Blamed, Findings, Kind, RecoveryPath, StepId, Wanted};
 use serde_json::Value;
@@ -36,7 +37,7 @@ pub fn wrong_reading(transcript: &Transcript) -> Option<Findings> {
         let mut readings = latest.and_earlier().flat_map(|it| transcript.readings(it));
         let step = match readings.find_map(|it| it.handed_to.as_ref()) {
             Some((_, step)) => step.clone(),
-            None => StepId::of_any_call(StepId::AT_ANY_STEP, "Scan"),
+            None => StepId::of_any_call(StepId::AT_ANY_STEP, Scan),
         };
         let step = StepId { label: "items of the source".to_owned(), ..step };
         let blamed = path_of_shared_write(transcript, &wrongs).map_or(Blamed::LiveTable, Blamed::Path);

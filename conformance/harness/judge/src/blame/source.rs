@@ -120,7 +120,7 @@ fn findings_of(transcript: &Transcript, handover: &Handover<'_>) -> Findings {
     let [before, ..] = handover.controls;
     let operation = handover.step.operation();
     let step = StepId { label: format!("items of the source after {operation}"), ..handover.step.clone() };
-    let insight = Insight::ChangedSource(operation.to_owned());
+    let insight = Insight::ChangedSource(operation.to_string());
     findings_of_source(step, before, wrongs.collect(), handover.blamed, Some(insight))
 }
 

@@ -11,6 +11,10 @@ use lookback_case_format::case::Case;
 use lookback_case_format::corpus::{Corpus, Strength};
 use lookback_case_format::knowledge::{self, Weight, rule_of_files, rule_of_loss};
 use lookback_case_format::recovery_paths;
+use lookback_client::Operation::{
+    BatchExecuteStatement, BatchWriteItem, DeleteItem, ExecuteStatement, ExecuteTransaction, PutItem,
+    TransactWriteItems, UpdateItem,
+};
 use lookback_findings::finding::{Blamed, Finding, Findings, Kind, RecoveryPath, StepKind, Tier, Wanted};
 
 use crate::stored::entry::KnownFinding;
@@ -194,12 +198,12 @@ fn clause_of_preparing_write(case: &Case, finding: &Finding) -> Option<&'static 
     }
     match finding.operation() {
         _ if matches!(finding.wanted, Wanted::FailedCondition(_)) => Some("ITEM-014"),
-        "PutItem" => Some("ITEM-003"),
-        "DeleteItem" => Some("ITEM-012"),
-        "UpdateItem" => Some("ITEM-015"),
-        "BatchWriteItem" => Some("ITEM-016"),
-        "TransactWriteItems" => Some("ITEM-018"),
-        "ExecuteStatement" | "BatchExecuteStatement" | "ExecuteTransaction" => Some("ITEM-045"),
+        PutItem => Some("ITEM-003"),
+        DeleteItem => Some("ITEM-012"),
+        UpdateItem => Some("ITEM-015"),
+        BatchWriteItem => Some("ITEM-016"),
+        TransactWriteItems => Some("ITEM-018"),
+        ExecuteStatement | BatchExecuteStatement | ExecuteTransaction => Some("ITEM-045"),
         _ => None,
     }
 }

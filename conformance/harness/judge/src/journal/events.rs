@@ -15,10 +15,10 @@ use std::sync::Arc;
 use lookback_case_format::case::fault::Fault;
 use lookback_case_format::program::Program;
 use lookback_client::Caller;
+use lookback_client::Operation::{self, CreateTable, DeleteBackup, ListBackups};
 use lookback_findings::finding::{Finding, Got, StepId, StepKind, Tier, Wanted, reads_items};
 use lookback_findings::json::{Json, elements};
 use lookback_findings::story::{Earlier, EarlierCause, Last, StoryCalls, StoryItem, StoryWrite, Told};
-use lookback_protocol::wire::Operation::{self, CreateTable, DeleteBackup, ListBackups};
 use lookback_reporting::story::Event;
 use lookback_reporting::story::plain::{self, TableDefinition};
 use serde_json::Value;
@@ -123,7 +123,7 @@ fn told_of(
     add_earlier_calls(&mut calls, timeline, earlier, &choice);
     let cause = match failed_creation {
         Some(_) => Some(EarlierCause::FailedCreation {
-            operation: failing.request?.operation.clone(),
+            operation: failing.request?.operation,
             error: failing.error?.to_owned(),
             message: failing.message.unwrap_or_default().to_owned(),
         }),
@@ -277,7 +277,7 @@ fn is_about_items(finding: &Finding, failing: &TimelineEntry<'_>) -> bool {
     finding.tier() == Some(Tier::Data)
         || finding.step.kind == StepKind::Export
         || failing.is_write()
-        || failing.request.is_some_and(|it| reads_items(&it.operation))
+        || failing.request.is_some_and(|it| reads_items(it.operation))
         || FIELDS_THAT_DEPEND_ON_ITEMS.iter().any(|word| pointer.contains(word))
 }
 
@@ -369,7 +369,7 @@ fn last_call(
         let download = timeline.downloads.iter().find(|(step, _)| **step == finding.step);
         return Last::ReadOfExport { at_s: failing.at_s, lines: download.map(|(_, file)| Arc::clone(file)) };
     }
-    if ["object", "objects"].contains(&finding.operation()) && failing.is_read() {
+    if ["object", "objects"].contains(&finding.operation().name()) && failing.is_read() {
         return Last::Call(Event::new(failing.at_s, "(the bucket is read)", ""));
     }
     let shown = event(timeline, failing, input, remarks, TableDefinition::Shown);
@@ -397,7 +397,7 @@ fn event(
         Value::Null => Value::from(String::from_utf8_lossy(&request.body)).to_string(),
         _ => plain::request(input, definition, &|timestamp| timeline.clock.seconds_since_start(timestamp)),
     };
-    Event::new(entry.at_s, &request.operation, &format!("{remarks}{details}"))
+    Event::new(entry.at_s, request.operation.name(), &format!("{remarks}{details}"))
 }
 
 /// If the last of the `calls` has failed because its table was never created, returns the position of the rejected call
@@ -408,7 +408,7 @@ fn position_of_failed_creation(finding: &Finding, calls: &[TimelineEntry<'_>]) -
     if !reads_table || finding.got.reply()?.error.as_deref() != Some("ResourceNotFoundException") {
         return None;
     }
-    let table = calls.last()?.input().text("TableName")?.to_owned();
+    let table = calls.last()?.request?.input().table_name.clone()?;
     // The retry after a fault may be rejected because the first try has succeeded.
     let is_rejected = |call: &TimelineEntry<'_>| call.error.is_some() && call.fault.is_none();
     let has_made_table = |call: &TimelineEntry<'_>| !is_rejected(call) && call.created_names().contains(&table);
@@ -438,7 +438,11 @@ fn deleted_backup(
     };
     let is_listed = |deletion: &&TimelineEntry<'_>| {
         let is_deletion = deletion.operation() == Some(DeleteBackup) && deletion.error.is_none();
-        is_deletion && deletion.input().text("BackupArn").is_some_and(|arn| listed.json.contains(arn))
+        is_deletion
+            && deletion
+                .request
+                .and_then(|it| it.input().backup_arn.as_ref())
+                .is_some_and(|arn| listed.json.contains(arn))
     };
     changes.iter().any(is_listed).then_some(EarlierCause::DeletedBackup)
 }

@@ -17,14 +17,14 @@ use lookback_case_format::pattern::Difference;
 use lookback_case_format::program::{Action, Program, flattened};
 use lookback_case_format::recovery_paths;
 use lookback_case_format::recovery_paths::compares_data;
+use lookback_client::Operation::{
+    self, CreateBackup, CreateTable, DescribeBackup, DescribeExport, DescribeImport, DescribeTable, UpdateTable,
+    UpdateTimeToLive,
+};
 use lookback_findings::finding::{Blamed, Finding, Findings, Kind, RecoveryPath, StepId, Wanted};
 use lookback_findings::verdict::reason::Reason;
 use lookback_findings::verdict::{CaseResult, Verdict};
 use lookback_findings::words;
-use lookback_protocol::wire::Operation::{
-    self, CreateBackup, CreateTable, DescribeBackup, DescribeExport, DescribeImport, DescribeTable, UpdateTable,
-    UpdateTimeToLive,
-};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -266,10 +266,6 @@ fn inner_steps(step: &Action) -> impl Iterator<Item = &Action> {
     flattened(std::slice::from_ref(step)).into_iter()
 }
 
-fn operation_of(step: &Action) -> Option<Operation> {
-    Operation::from_name(step.operation()?)
-}
-
 /// The finding of a comparison that was skipped, although no recovery is known to be blocked.
 fn not_compared(step: StepId, blamed: Blamed) -> Finding {
     Finding { blamed, ..Finding::unchecked(step, Kind::NotCompared, "no comparison".to_owned()) }
@@ -289,7 +285,7 @@ fn changes_live_table(program: &Program, index: usize) -> bool {
     let Some(step) = program.steps.get(index) else {
         return false;
     };
-    let changes_table = operation_of(step).is_some_and(|it| TABLE_CHANGES.contains(&it));
+    let changes_table = step.operation().is_some_and(|it| TABLE_CHANGES.contains(&it));
     step.writes_items() || (changes_table && recovery_paths::of_compared_items(program, index, step).is_none())
 }
 
@@ -305,7 +301,7 @@ pub fn blocks_recovery(program: &Program, index: Option<usize>, step: &Action, f
     let has_wrong_status = finding.pointer().is_some_and(|it| it.ends_with("Status"));
     let has_started_job = last_started(program, index).is_some();
     let is_job_unfinished = has_started_job && (is_rejected || has_wrong_status);
-    match (step, operation_of(step)) {
+    match (step, step.operation()) {
         // A step that waits for a job, or describes it. An `export` step belongs here even if it also compares items.
         (Action::Table(wait), _) => wait.becomes == "ACTIVE" && is_job_unfinished,
         (Action::Export(_), _) | (_, Some(DescribeImport | DescribeExport | DescribeTable)) => is_job_unfinished,

@@ -13,8 +13,7 @@
 //! A *change* is a request that is no read, an upload to S3, or a restart. A *job* is a backup, a restore, an export or
 //! an import.
 
-use lookback_findings::json::Json;
-use lookback_protocol::wire::Operation::{
+use lookback_client::Operation::{
     self, CreateBackup, DeleteBackup, DeleteTable, ExportTableToPointInTime, ImportTable, ListBackups, ListExports,
     ListImports,
 };
@@ -62,21 +61,17 @@ impl Relevance {
         self.names.extend(call.created_names());
         self.names.extend(call.used_names());
         if call.operation() == Some(ImportTable) {
-            let input = call.input();
-            let text = |field| input.at("S3BucketSource").text(field).unwrap_or_default();
-            self.imported_paths.push(format!("{}/{}", text("S3Bucket"), text("S3KeyPrefix")));
+            self.imported_paths.extend(call.location());
         }
     }
 
     /// Whether a call has made a relevant table or job, or the files of a relevant import.
     fn is_made_by(&self, call: &TimelineEntry<'_>) -> bool {
-        if call.operation() == Some(ExportTableToPointInTime) {
-            let input = call.input();
-            let text = |field| input.text(field).unwrap_or_default();
-            let destination = format!("{}/{}", text("S3Bucket"), text("S3Prefix"));
-            if self.imported_paths.iter().any(|path| path.starts_with(&destination)) {
-                return true;
-            }
+        if call.operation() == Some(ExportTableToPointInTime)
+            && let Some(destination) = call.location()
+            && self.imported_paths.iter().any(|path| path.starts_with(&destination))
+        {
+            return true;
         }
         call.created_names().iter().any(|name| self.names.contains(name))
     }

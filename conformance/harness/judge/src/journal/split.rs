@@ -2,9 +2,9 @@
 //! one by one, so the journal shows which of them the service rejects alone. `journal::events` uses this to report that
 //! one write instead of the batch.
 
+use lookback_client::Operation::BatchWriteItem;
 use lookback_client::body;
 use lookback_findings::equality::items_equal;
-use lookback_protocol::wire::Operation::BatchWriteItem;
 use serde_json::Value;
 
 use super::timeline::TimelineEntry;
@@ -26,7 +26,7 @@ impl SplitBatch {
             return None;
         }
         let mut input = batch.input();
-        let writes = body::item_writes(BatchWriteItem.name(), &input);
+        let writes = body::item_writes(BatchWriteItem, &input);
         let count = writes.len();
         // The requests that sent one write each. A batch of a single write cannot be reduced.
         let singles = later.get(..count).filter(|singles| singles.len() > 1)?;

@@ -10,16 +10,15 @@ use std::sync::Arc;
 
 use lookback_case_format::case::fault::Fault;
 use lookback_case_format::program::{Action, Program};
-use lookback_client::{Request, body, retry};
+use lookback_client::Operation;
+use lookback_client::{Request, body};
 use lookback_findings::finding::{StepId, StepKind};
-use lookback_findings::json::{Json, body_of};
+use lookback_findings::json::Json;
 use lookback_findings::story::{S3File, StoryClock};
-use lookback_protocol::wire::Operation;
 use lookback_reporting::story::plain;
 use serde_json::Value;
 
 use super::{Fact, Journal};
-use crate::transcript::writes::writes_items;
 
 /// A finding may truncate the request body that it quotes, but keeps at least this many bytes.
 const QUOTED_BYTES_MIN: usize = 1000;
@@ -114,23 +113,29 @@ impl<'j> Timeline<'j> {
 impl TimelineEntry<'_> {
     /// The JSON body of the request. Null for an upload and for a restart.
     pub fn input(&self) -> Value {
-        self.request.map(|it| body_of(it)).unwrap_or_default()
+        self.request.map(|it| it.body.json()).unwrap_or_default()
+    }
+
+    /// `bucket/prefix` of an export or an import.
+    pub fn location(&self) -> Option<String> {
+        let input = self.request?.input();
+        Some(format!("{}/{}", input.bucket.as_deref().unwrap_or_default(), input.prefix.as_deref().unwrap_or_default()))
     }
 
     /// `None` for an upload and for a restart.
     pub fn operation(&self) -> Option<Operation> {
-        Operation::from_name(&self.request?.operation)
+        Some(self.request?.operation)
     }
 
     pub fn is_read(&self) -> bool {
         // A SELECT shows itself as a read by its pages.
         let has_pages = matches!(self.step.kind, StepKind::Pages(_));
-        self.request.is_some_and(|it| has_pages || retry::is_read(&it.operation))
+        self.request.is_some_and(|it| has_pages || it.operation.is_read())
     }
 
     /// Whether it writes items, to a table or to a file that may be imported.
     pub fn is_write(&self) -> bool {
-        let may_write = self.request.is_some_and(|it| writes_items(&it.operation));
+        let may_write = self.request.is_some_and(|it| it.operation.writes_items());
         self.upload.is_some() || (may_write && !self.is_read())
     }
 
@@ -173,8 +178,8 @@ impl TimelineEntry<'_> {
         let Some((operation, quoted_body)) = quote.split_once(' ') else {
             return false;
         };
-        let mut byte_pairs = quoted_body.bytes().zip(&request.body).take(QUOTED_BYTES_MIN);
-        operation == request.operation && byte_pairs.all(|(quoted, sent)| quoted == *sent)
+        let mut byte_pairs = quoted_body.bytes().zip(request.body.iter()).take(QUOTED_BYTES_MIN);
+        operation == request.operation.name() && byte_pairs.all(|(quoted, sent)| quoted == *sent)
     }
 
     /// The table names and ARNs that the request refers to, including the name of the table within each ARN.
@@ -200,15 +205,7 @@ impl TimelineEntry<'_> {
 
     /// The name of the table that the request created, and the ARN of the job that it started.
     pub(crate) fn created_names(&self) -> Vec<String> {
-        let mut created_names = Vec::new();
-        // Parsing can be expensive, so parse the body only if the operation creates a table.
-        if let Some(request) = self.request
-            && let Some(pointer) = body::created_table_pointer(&request.operation)
-            && let Some(table) = self.input().text(pointer)
-        {
-            created_names.push(table.to_owned());
-        }
-        created_names.extend(self.job_arn.map(str::to_owned));
-        created_names
+        let table = self.request.and_then(|it| it.created_table());
+        table.into_iter().chain(self.job_arn).map(str::to_owned).collect()
     }
 }

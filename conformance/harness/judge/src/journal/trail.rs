@@ -23,7 +23,7 @@ impl Journal {
             match fact {
                 // Only the case's own requests count, and not those that the runner adds, for example to clean up.
                 Fact::Call(call) if call.sender == Sender::Step => {
-                    trail.calls.note(&call.operation, position, call.is_ok);
+                    trail.calls.note(call.operation, position, call.is_ok);
                 }
                 Fact::Exchange(exchange) => {
                     trail.exchanges.insert(position, exchange.clone());

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use lookback_client::Operation::{self};
 use lookback_client::{Caller, RawAnswer, Request};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::json;
@@ -56,7 +57,7 @@ impl RecordedBody {
 #[serde(deny_unknown_fields)]
 pub struct RecordedRequest {
     /// A DynamoDB operation, or one of S3 with the prefix `s3:`.
-    pub operation: String,
+    pub operation: Operation,
     /// The account and region whose credentials sign it.
     pub caller: Caller,
     /// For S3, the bucket and the key. For DynamoDB, the HTTP method, path and headers as JSON, if the case overrides
@@ -86,21 +87,20 @@ fn address_overrides(request: &Request) -> String {
 impl RecordedRequest {
     pub fn of(request: &Request) -> Self {
         Self {
-            operation: request.operation.clone(),
+            operation: request.operation,
             caller: request.caller,
             address: address_overrides(request),
-            body: request.body.clone().into(),
+            body: request.body.to_vec().into(),
         }
     }
 
     /// Whether the request or a successful response holds items.
     pub fn carries_items(&self) -> bool {
-        match self.operation.as_str() {
+        match self.operation {
             // An export consists of files with items, and of manifests that list those files.
-            "s3:GetObject" => !self.address.contains("/manifest-"),
-            "s3:PutObject" | "Query" | "Scan" => true,
-            // PutItem, BatchGetItem, TransactWriteItems and so on.
-            other => other.contains("Item"),
+            Operation::Other("s3:GetObject") => !self.address.contains("/manifest-"),
+            Operation::Other("s3:PutObject") => true,
+            other => other.is_about_items(),
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::key_pattern;
 use lookback_case_format::case::ExportStep;
 use lookback_case_format::program::{Action, Program};
 use lookback_case_format::recovery_paths;
@@ -10,7 +11,6 @@ use lookback_findings::finding::{Blamed, Finding, Insight, Mismatch, Place, Read
 use lookback_findings::json::Json;
 use lookback_protocol::wire::AnswerItem;
 use lookback_traffic::dataset::Dataset;
-use lookback_traffic::story::{WrongKeys, explain};
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -19,8 +19,6 @@ use crate::judge::history_cause;
 
 /// The longest call or reason that an insight keeps, in characters.
 const KEPT_CHARS_MAX: usize = 400;
-/// How many writes of a key are kept: the last ones.
-const WRITES_MAX: usize = 4;
 
 /// What is wrong with the files of an export, given the document that its step judges.
 pub fn of_files(export: &Value) -> Option<Insight> {
@@ -68,9 +66,10 @@ pub fn of_neighbours(export: &Value, compared: &ComparedItems) -> Option<Insight
     (!has_manifest && has_foreign_file && has_surplus).then_some(Insight::NoManifest)
 }
 
-/// What the keys of a fixed scenario say about the wrong items that lead the report. `note` and `list` are those of the
-/// step.
+/// What the keys of a history or a fixed scenario say about the wrong items that lead the report. `note` and `list` are
+/// those of the step.
 pub fn of_fixed_scenario(
+    program: &Program,
     note: Option<&str>,
     list: Option<&[Value]>,
     compared: &ComparedItems,
@@ -80,30 +79,11 @@ pub fn of_fixed_scenario(
     if let Some(cause) = history_cause::common_cause(list?, &wrongs) {
         return Some(Insight::Generated(cause));
     }
-    let keys = |mismatch| {
-        let alike = wrongs.iter().filter(|it| it.mismatch == mismatch);
-        Vec::from_iter(alike.map(|it| it.key.clone()))
-    };
-    // The writes of an item do not explain a further copy of it.
-    let example = wrongs.first().filter(|it| it.mismatch != Mismatch::Repeated);
-    let wrong_keys = WrongKeys {
-        missing: &keys(Mismatch::Missing),
-        changed: &keys(Mismatch::Changed),
-        extra: &keys(Mismatch::Extra),
-        shown: example.map(|it| &it.key),
-    };
-    let explanation = explain(note?, list?, wrong_keys)?;
-    let last = explanation.calls.iter().rev().take(WRITES_MAX).rev();
-    let writes = last.map(|(when, step)| format!("{when}: {}", write_in_words(step)));
-    let place = match blames.iter().min() {
-        Some(blamed) if blamed.is_live_table() => "the live table too",
-        _ => note?,
-    };
-    Some(Insight::Story {
-        sentence: format!("in {place}, {}", explanation.sentence),
-        names_cause: explanation.names_cause,
-        writes: writes.map(|it| shortened(&it, KEPT_CHARS_MAX)).collect(),
-    })
+    let note = note.filter(|_| program.kind.is_fixed())?;
+    let pattern = key_pattern::of(list?, &wrongs)?;
+    let place = if blames.iter().min().is_some_and(|it| it.is_live_table()) { "the live table too" } else { note };
+    let sentence = format!("in {place}, {}", pattern.sentence);
+    Some(Insight::Story { sentence, names_cause: pattern.names_cause, writes: Vec::new() })
 }
 
 /// The wrong items that a report begins with: those whose blame comes first. `blames` has an entry for each.
@@ -112,16 +92,6 @@ fn leading_wrongs<'c>(compared: &'c ComparedItems, blames: &[Blamed]) -> Vec<&'c
     let pairs = compared.wrongs.iter().zip(blames);
     let pairs = pairs.filter(|(_, blamed)| Some(*blamed) == leading);
     pairs.map(|(wrong, _)| wrong).collect()
-}
-
-/// Takes a step that calls an operation, or that uploads a file.
-fn write_in_words(step: &Value) -> String {
-    let content = step.get("in").or(step.get("lines"));
-    if let Some((operation, input)) = step.text("call").zip(content) {
-        return format!("{operation} {input}");
-    }
-    let file = step.text("put").unwrap_or_default();
-    format!("{file} has the lines {}", content.unwrap_or(step))
 }
 
 /// What a fixed scenario was asking for when its request was rejected.

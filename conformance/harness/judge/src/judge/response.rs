@@ -6,6 +6,7 @@ use lookback_case_format::bind::{BindError, Bindings};
 use lookback_case_format::case::expectation::CrcMode;
 use lookback_case_format::case::{Crc, Expectation, OneOrMany, Quantity};
 use lookback_case_format::pattern;
+use lookback_client::Operation::BatchExecuteStatement;
 use lookback_client::{Answer, shortened};
 use lookback_findings::finding::{Finding, Got, KEPT_CHARS_MAX, Place, Reply, Tier, Variant, Wanted};
 use lookback_findings::json::Json;
@@ -59,7 +60,7 @@ pub fn findings(expectation: &Expectation, answer: &Answer) -> Vec<Finding> {
     let mut findings = compare(expectation, answer, true);
     let asks_only_success = expectation.body.is_none() && expectation.any_of.is_empty();
     if findings.is_empty() && asks_only_success && !expectation.wants_error() {
-        let operation = Wanted::Success("BatchExecuteStatement".to_owned());
+        let operation = Wanted::Success(BatchExecuteStatement);
         let rejection = statement_errors(answer).into_iter().flatten().next();
         findings.extend(rejection.map(|it| Finding::new(Place::Error, operation, Got::Reply(it))));
     }

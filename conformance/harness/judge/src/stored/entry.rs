@@ -5,6 +5,7 @@
 //! with `all`. Any other field that is missing is marked as `absent`.
 
 use lookback_case_format::pattern::Difference;
+use lookback_client::Operation;
 use lookback_findings::finding::{Blamed, EXACT_COUNT_MAX, Finding, Got, Kind, Mismatch, Place, RecoveryPath, StepId};
 use lookback_findings::finding::{StepKind, Tier, mask_volatile};
 
@@ -35,8 +36,8 @@ pub struct KnownFinding {
     detail: String,
 }
 
-pub fn is_listing(operation: &str) -> bool {
-    operation.starts_with("List")
+pub fn is_listing(operation: Operation) -> bool {
+    operation.is_listing()
 }
 
 impl KnownFinding {

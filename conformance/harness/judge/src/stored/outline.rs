@@ -1,6 +1,7 @@
 //! Summarises a failure without case-specific details, for callers that generate cases. Expectations of `explore` hold
 //! these texts.
 
+use lookback_client::Operation;
 use lookback_findings::finding::{Blamed, Finding, Findings, Kind, Place, ReadBy, Tier, phrases};
 use lookback_findings::words;
 
@@ -64,7 +65,7 @@ fn cause(finding: &Finding) -> String {
         return phrases::cause(finding, operation, &field, [&expected, &got]);
     }
     let path = finding.blamed.culprit();
-    if finding.blamed != Blamed::Step || operation == "items" {
+    if finding.blamed != Blamed::Step || operation == Operation::Other("items") {
         return format!("{path}: wrong items");
     }
     format!("{path}: wrong items from {operation}")

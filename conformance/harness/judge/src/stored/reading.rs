@@ -2,6 +2,7 @@
 //! It undoes [`super::wording`] as far as tier, identity and blame need, and keeps the rest as it is worded.
 
 use lookback_case_format::pattern::Difference;
+use lookback_client::Operation;
 use lookback_findings::finding::{
     Blamed, Finding, Findings, Got, Kind, Mismatch, Place, Read, ReadBy, RecoveryPath, Reply, Shown, StepId, StepKind,
     Variant, Verdict, Wanted,
@@ -85,13 +86,13 @@ fn step_of(name: &str) -> StepId {
     let word = first_word(label);
     let kind = match (word.as_str(), label.strip_prefix("all pages of ")) {
         _ if position == "crash" => StepKind::Crash(word),
-        (_, Some(operation)) => StepKind::Pages(first_word(operation)),
+        (_, Some(operation)) => StepKind::Pages(Operation::from(&first_word(operation))),
         ("$write", _) => StepKind::GeneratedWrites,
         ("items", _) => StepKind::Items { reads_index: label.contains(" by index ") },
         ("export", _) => StepKind::Export,
         ("table", _) => StepKind::Table,
         _ if !position.starts_with("steps/") => StepKind::Preparation,
-        _ if word.starts_with(char::is_uppercase) => StepKind::Call(word),
+        _ if word.starts_with(char::is_uppercase) => StepKind::Call(Operation::from(&word)),
         _ => StepKind::Other(word),
     };
     StepId {
@@ -196,9 +197,9 @@ fn wanted_of(step: &StepId, place: &Place, text: &str) -> Wanted {
         ("no such member", _) => Wanted::NoSuchMember,
         ("the items of a Scan", _) => Wanted::ScannedItems,
         ("readable data files", _) => Wanted::ReadableFiles,
-        _ if let Some(operation) = succeeding => Wanted::Success(operation),
-        _ if let Some(operation) = invalid => Wanted::Invalid(operation),
-        _ if let Some(operation) = failing => Wanted::FailedCondition(operation),
+        _ if let Some(operation) = succeeding => Wanted::Success(Operation::from(&operation)),
+        _ if let Some(operation) = invalid => Wanted::Invalid(Operation::from(&operation)),
+        _ if let Some(operation) = failing => Wanted::FailedCondition(Operation::from(&operation)),
         (_, Place::Status) if let Some(status) = status => Wanted::HttpStatus(status),
         (_, Place::Error) => Wanted::Error(text.split(" or ").map(str::to_owned).collect()),
         _ if step.kind == StepKind::Table => Wanted::Status(text.to_owned()),

@@ -40,7 +40,7 @@ pub fn kind_of(text: &str) -> ReasonKind {
         return ReasonKind::RequestFailed;
     }
     let (operation, _) = text.split_once(": ").unwrap_or_default();
-    ReasonKind::of_refused(operation)
+    ReasonKind::of_refused(operation.into())
 }
 
 /// Completes findings that were deserialised.

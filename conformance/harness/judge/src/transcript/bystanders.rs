@@ -3,10 +3,11 @@
 //! Each is read before the event and after it. Otherwise the last path that has had the table would be blamed for all
 //! that follows.
 
+use lookback_client::Operation::{
+    CreateTable, DeleteBackup, DeleteTable, ImportTable, RestoreTableFromBackup, RestoreTableToPointInTime,
+};
 use lookback_client::Request;
-use lookback_client::ledger::created_table_pointer;
 use lookback_findings::finding::{Blamed, RecoveryPath, StepId};
-use lookback_findings::json::{Json, body_of};
 
 use super::{State, Table, Transcript};
 
@@ -24,15 +25,15 @@ impl Transcript {
 
     /// The bystanders of a request that deletes a backup or a table.
     pub fn bystanders_of_removal(&self, request: &Request) -> Vec<Bystander> {
-        let field = |name| body_of(request).text(name).map(str::to_owned);
-        match request.operation.as_str() {
-            "DeleteBackup" => {
-                let of = field("BackupArn").and_then(|it| self.backups.get(&it)?.last());
+        let input = request.input();
+        match request.operation {
+            DeleteBackup => {
+                let of = input.backup_arn.as_ref().and_then(|it| self.backups.get(it)?.last());
                 let table = of.and_then(|it| self.current(*it));
                 self.steady(table.map(|it| (it, Blamed::Path(RecoveryPath::Backup))))
             }
-            "DeleteTable" => {
-                let deleted = field("TableName").and_then(|it| self.state_for(request.caller, &it));
+            DeleteTable => {
+                let deleted = input.table_name.as_ref().and_then(|it| self.state_for(request.caller, it));
                 // A copy may share its items with its source.
                 let source = deleted.and_then(|it| self.source_of(it));
                 let source = source.and_then(|it| Some((self.current(*it.states.last()?)?, Blamed::Path(it.path))));
@@ -47,20 +48,19 @@ impl Transcript {
     /// The existing table that a request would create. It is a bystander once the request is rejected.
     pub fn bystanders_of_refusal(&self, request: &Request) -> Vec<Bystander> {
         let occupied = || {
-            let pointer = created_table_pointer(&request.operation)?;
-            let input = body_of(request);
+            let table = request.created_table()?;
             let is_known = |arn| self.backups.contains_key(arn);
-            let suspect = match request.operation.as_str() {
-                "CreateTable" => Blamed::LiveTable,
-                "RestoreTableFromBackup" if input.text("BackupArn").is_none_or(is_known) => {
+            let suspect = match request.operation {
+                CreateTable => Blamed::LiveTable,
+                RestoreTableFromBackup if request.input().backup_arn.as_ref().is_none_or(is_known) => {
                     Blamed::Path(RecoveryPath::Backup)
                 }
-                "RestoreTableFromBackup" => Blamed::Path(RecoveryPath::SystemBackup),
-                "RestoreTableToPointInTime" => Blamed::Path(RecoveryPath::PointInTime),
-                "ImportTable" => Blamed::Path(RecoveryPath::Import),
+                RestoreTableFromBackup => Blamed::Path(RecoveryPath::SystemBackup),
+                RestoreTableToPointInTime => Blamed::Path(RecoveryPath::PointInTime),
+                ImportTable => Blamed::Path(RecoveryPath::Import),
                 _ => return None,
             };
-            let state = self.state_for(request.caller, input.text(pointer)?)?;
+            let state = self.state_for(request.caller, table)?;
             Some((state, suspect))
         };
         self.steady(occupied())
@@ -68,7 +68,7 @@ impl Transcript {
 
     /// Notes that the event of a step has taken place since the last reading of its bystanders.
     pub(super) fn note_bystanders(&mut self, bystanders: &[Bystander], step: &StepId) {
-        let tables = self.tables.iter_mut().filter(|_| step.operation() == "DeleteTable");
+        let tables = self.tables.iter_mut().filter(|_| step.operation() == DeleteTable);
         for span in tables.filter_map(|it| it.spans.last_mut()) {
             span.deletions.push(step.clone());
         }

@@ -10,6 +10,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use lookback_client::Operation::DeleteTable;
 use lookback_client::Request;
 use lookback_findings::finding::{Blamed, StepId};
 
@@ -42,7 +43,7 @@ impl Reading {
     }
 
     pub(super) fn hand_to(&mut self, holder: Blamed, step: &StepId) {
-        self.deletions.extend((step.operation() == "DeleteTable").then(|| step.clone()));
+        self.deletions.extend((step.operation() == DeleteTable).then(|| step.clone()));
         self.is_shared |= self.handed_to.get_or_insert((holder, step.clone())).0 != holder;
     }
 

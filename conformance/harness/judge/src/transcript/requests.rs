@@ -1,16 +1,18 @@
 //! What each request does to the tables of a transcript.
 
-pub use lookback_client::retry::is_read;
+use lookback_client::Operation::{
+    self, CreateBackup, CreateTable, DeleteTable, ExportTableToPointInTime, ImportTable, ListBackups,
+    RestoreTableFromBackup, RestoreTableToPointInTime, UpdateContinuousBackups, UpdateTable, UpdateTimeToLive,
+};
 use std::sync::Arc;
 
-use lookback_client::{Answer, Caller, Request};
+use lookback_client::{Answer, Caller, Input, Request};
 use lookback_findings::finding::RecoveryPath;
 use lookback_findings::json::Json;
 use serde_json::Value;
 
 use super::filter::Filter;
 use super::twin::{definition_of, names_table, with_index_updates};
-use super::writes::writes_items;
 use super::{CopySource, Span, State, Table, Transcript};
 
 /// How far the latest restorable time lags on DynamoDB, in seconds.
@@ -20,37 +22,31 @@ const EXPORT_BAND_S: f64 = 60.0;
 /// Cases give times in milliseconds.
 const ROUNDING_S: f64 = 0.001;
 
-const ENABLES_RECOVERY: &str = "/PointInTimeRecoverySpecification/PointInTimeRecoveryEnabled";
-const PERIOD_START: &str = "/IncrementalExportSpecification/ExportFromTime";
-const PERIOD_END: &str = "/IncrementalExportSpecification/ExportToTime";
-const VIEW_TYPE: &str = "/IncrementalExportSpecification/ExportViewType";
-
 /// Whether an operation starts work that goes on after its response.
-pub fn starts_job(operation: &str) -> bool {
-    let starts = ["CreateBackup", "Restore", "Export", "Import", "UpdateTable"];
-    starts.iter().any(|it| operation.starts_with(it))
+pub fn starts_job(operation: Operation) -> bool {
+    operation.is_restore() || matches!(operation, CreateBackup | ExportTableToPointInTime | ImportTable | UpdateTable)
 }
 
 /// Items that are already past their time may be deleted as soon as time to live is enabled.
 pub fn may_start_expiry(request: &Request) -> bool {
-    request.operation == "UpdateTimeToLive"
+    request.operation == UpdateTimeToLive
 }
 
 impl Table {
     /// Whether a request is about this table, and no read.
     pub(super) fn is_touched_by(&self, request: &Request) -> bool {
-        !self.is_deleted && !is_read(&request.operation) && names_table(request, &self.name)
+        !self.is_deleted && !request.operation.is_read() && names_table(request, &self.name)
     }
 }
 
 impl CopySource {
-    fn of(input: &Value, path: RecoveryPath, states: Vec<State>) -> Self {
+    fn of(input: &Input, path: RecoveryPath, states: Vec<State>) -> Self {
         Self {
             path,
             states,
             since: None,
-            has_old_images: !input.is(VIEW_TYPE, "NEW_IMAGE"),
-            filter: Filter(input.get("FilterSpecification").cloned()),
+            has_old_images: input.incremental.is_none_or(|it| it.has_old_images),
+            filter: Filter(input.export_filter.clone()),
         }
     }
 }
@@ -58,8 +54,8 @@ impl CopySource {
 impl Transcript {
     /// The states that this request is about to end, and that a path can be asked for.
     pub fn states_ended_by(&self, request: &Request) -> Vec<State> {
-        let is_deletion = request.operation == "DeleteTable";
-        if !(is_deletion || writes_items(&request.operation) || may_start_expiry(request)) {
+        let is_deletion = request.operation == DeleteTable;
+        if !(is_deletion || request.operation.writes_items() || may_start_expiry(request)) {
             return Vec::new();
         }
         self.kept_states(|it| (it.is_held || is_deletion) && it.caller == request.caller && it.is_touched_by(request))
@@ -70,40 +66,36 @@ impl Transcript {
         self.kept_states(|it| !it.is_deleted)
     }
 
-    /// The table that a request hands to a path, in its current state. A restore counts for the table of its backup.
+    /// The source table of a backup, restore or export request, in its current state. A restore counts for the table of its backup.
     pub fn handed_by(&self, request: &Request) -> Option<(State, RecoveryPath)> {
-        if is_read(&request.operation) || writes_items(&request.operation) {
+        if request.operation.is_read() || request.operation.writes_items() {
             return None;
         }
-        let input: Value = serde_json::from_slice(&request.body).ok()?;
-        let named = self.state_named(request.caller, &input);
-        let (state, path) = match request.operation.as_str() {
-            "CreateBackup" => (named?, RecoveryPath::Backup),
-            "RestoreTableFromBackup" => {
-                let of = self.backups.get(input.text("BackupArn")?)?.last()?;
+        let input = request.input();
+        let named = self.state_of_source(request);
+        let (state, path) = match request.operation {
+            CreateBackup => (named?, RecoveryPath::Backup),
+            RestoreTableFromBackup => {
+                let of = self.backups.get(input.backup_arn.as_ref()?)?.last()?;
                 (self.tables().nth(of.table)?.0, RecoveryPath::Backup)
             }
-            "UpdateContinuousBackups" | "RestoreTableToPointInTime" => (named?, RecoveryPath::PointInTime),
-            "ExportTableToPointInTime" => match input.pointer(PERIOD_START) {
-                Some(_) => (named?, RecoveryPath::Incremental),
-                None => (named?, RecoveryPath::Export),
-            },
+            UpdateContinuousBackups | RestoreTableToPointInTime => (named?, RecoveryPath::PointInTime),
+            ExportTableToPointInTime if input.incremental.is_some() => (named?, RecoveryPath::Incremental),
+            ExportTableToPointInTime => (named?, RecoveryPath::Export),
             _ => return None,
         };
         self.readable(state).map(|_| (state, path))
     }
 
-    fn state_named(&self, caller: Caller, input: &Value) -> Option<State> {
-        let fields = ["TableName", "TableArn", "SourceTableName", "SourceTableArn"];
-        let name = fields.iter().find_map(|it| input.get(it)?.as_str())?;
-        self.state_for(caller, name)
+    fn state_of_source(&self, request: &Request) -> Option<State> {
+        self.state_for(request.caller, request.input().source_table.as_ref()?)
     }
 
     /// Whether the transcript needs the time of this request.
     pub fn needs_time_of(&self, request: &Request) -> bool {
-        let operations = ["RestoreTableToPointInTime", "ExportTableToPointInTime"];
+        let operations = [RestoreTableToPointInTime, ExportTableToPointInTime];
         let has_past = |it: &Table| it.recoverable_from.is_some_and(|from| from + 1 < it.spans.len());
-        operations.contains(&request.operation.as_str()) && self.tables.iter().any(has_past)
+        operations.contains(&request.operation) && self.tables.iter().any(has_past)
     }
 
     pub(super) fn note_write(&mut self, request: &Arc<Request>, is_accepted: bool, overlaps: bool) {
@@ -116,45 +108,43 @@ impl Transcript {
     }
 
     pub(super) fn note_success(&mut self, request: &Request, answer: &Answer, now_s: Option<f64>) -> Option<()> {
-        let input: &Value = &serde_json::from_slice(&request.body).ok()?;
-        let caller = request.caller;
-        let state = self.state_named(caller, input);
-        let states_at = |pointer, lag_s| {
-            let at_s = input.pointer(pointer).and_then(Value::as_f64);
+        let (caller, input) = (request.caller, request.input());
+        let state = self.state_of_source(request);
+        let states_at = |at_s, lag_s| {
             let earliest_s = now_s.map(|now| now - lag_s);
             state.map_or_else(Vec::new, |it| self.states_at(it, at_s, earliest_s))
         };
-        match request.operation.as_str() {
-            "CreateTable" => {
-                let definition = definition_of(input, None);
-                self.add(caller, input.text("TableName")?, definition, None);
+        match request.operation {
+            CreateTable => {
+                let definition = definition_of(&request.body.json(), None);
+                self.add(caller, request.created_table()?, definition, None);
             }
-            "ImportTable" => self.add_imported(caller, input, answer)?,
-            "RestoreTableToPointInTime" => {
-                let states = states_at("/RestoreDateTime", LAG_S);
-                self.add_restored(caller, input, CopySource::of(input, RecoveryPath::PointInTime, states));
+            ImportTable => self.add_imported(request, answer)?,
+            RestoreTableToPointInTime => {
+                let states = states_at(input.time_s, LAG_S);
+                self.add_restored(request, CopySource::of(input, RecoveryPath::PointInTime, states));
             }
-            "RestoreTableFromBackup" => {
-                let backup = input.text("BackupArn")?;
+            RestoreTableFromBackup => {
+                let backup = input.backup_arn.as_ref()?;
                 let (path, states) = match self.backups.get(backup) {
                     Some(states) => (RecoveryPath::Backup, states.clone()),
                     None => (RecoveryPath::SystemBackup, self.sources_of_system(backup)),
                 };
-                self.add_restored(caller, input, CopySource::of(input, path, states));
+                self.add_restored(request, CopySource::of(input, path, states));
             }
-            "ExportTableToPointInTime" => {
-                let source = match input.pointer(PERIOD_START) {
-                    None => CopySource::of(input, RecoveryPath::Export, states_at("/ExportTime", EXPORT_BAND_S)),
-                    Some(_) => CopySource {
-                        since: states_at(PERIOD_START, 0.0).pop(),
-                        ..CopySource::of(input, RecoveryPath::Incremental, states_at(PERIOD_END, 0.0))
+            ExportTableToPointInTime => {
+                let source = match input.incremental {
+                    None => CopySource::of(input, RecoveryPath::Export, states_at(input.time_s, EXPORT_BAND_S)),
+                    Some(period) => CopySource {
+                        since: states_at(period.from_s, 0.0).pop(),
+                        ..CopySource::of(input, RecoveryPath::Incremental, states_at(input.time_s, 0.0))
                     },
                 };
                 // A repeated token returns the first export.
                 let arn = answer.text("/ExportDescription/ExportArn")?;
                 self.exports.entry(arn.to_owned()).or_insert(source);
             }
-            "CreateBackup" => {
+            CreateBackup => {
                 let arn = answer.text("/BackupDetails/BackupArn")?;
                 self.note_backup(arn, state?);
                 let table = self.tables.get_mut(state?.table)?;
@@ -162,7 +152,7 @@ impl Transcript {
                 let definition = table.definition.clone()?;
                 self.backup_definitions.insert(arn.to_owned(), definition);
             }
-            "ListBackups" if input.is("BackupType", "SYSTEM") => {
+            ListBackups if input.lists_system_backups() => {
                 let mut new = Vec::new();
                 for summary in answer.at("/BackupSummaries")?.as_array()? {
                     let arn = summary.text("BackupArn")?;
@@ -172,34 +162,29 @@ impl Transcript {
                         new.push(arn);
                     }
                 }
-                let since_s = input.get("TimeRangeLowerBound").and_then(Value::as_f64);
-                self.note_listing(caller, &new, since_s.unwrap_or(f64::MIN));
+                self.note_listing(caller, &new, input.created_since_s.unwrap_or(f64::MIN));
             }
-            operation => {
-                let table = self.tables.get_mut(state?.table)?;
-                table.note_change(operation, input);
-            }
+            _ => self.tables.get_mut(state?.table)?.note_change(request),
         }
         Some(())
     }
 
     /// An import of an export has the source of that export.
-    fn add_imported(&mut self, caller: Caller, input: &Value, answer: &Answer) -> Option<()> {
+    fn add_imported(&mut self, request: &Request, answer: &Answer) -> Option<()> {
         let arn = answer.text("/ImportTableDescription/ImportArn");
         // A request that is repeated with its token gets the first import again, and does not bring back a table that
         // was deleted.
         if arn.is_some() && self.tables.iter().any(|it| it.import_arn.as_deref() == arn) {
             return None;
         }
-        let parameters = input.get("TableCreationParameters")?;
-        let prefix = input.text("/S3BucketSource/S3KeyPrefix");
+        let input = request.input();
         let path = RecoveryPath::Import;
-        let source = match prefix.and_then(|it| self.export_at(it)) {
+        let source = match input.prefix.as_ref().and_then(|it| self.export_at(it)) {
             Some(export) => CopySource { path, ..export.clone() },
             None => CopySource::of(input, path, Vec::new()),
         };
-        let name = parameters.text("TableName")?;
-        let table = self.add(caller, name, definition_of(parameters, None), Some(source))?;
+        let definition = definition_of(request.body.json().get("TableCreationParameters")?, None);
+        let table = self.add(request.caller, request.created_table()?, definition, Some(source))?;
         table.import_arn = arn.map(str::to_owned);
         Some(())
     }
@@ -248,8 +233,8 @@ impl Transcript {
         deleted.map(|(state, _)| state).collect()
     }
 
-    /// Ties listed SYSTEM backups to the tables that were asked for: those deleted since `since_s`. A known backup gets
-    /// a further table only while one lacks its own, since the case may then take it for that.
+    /// Ties listed SYSTEM backups to the tables that were asked for: those deleted since `since_s`. If a deleted table
+    /// has no SYSTEM backup yet, one that was listed before may be its backup, so both tables stay candidates.
     fn note_listing(&mut self, caller: Caller, arns: &[&str], since_s: f64) {
         let mut ties = Vec::new();
         for arn in arns {
@@ -278,10 +263,8 @@ impl Transcript {
     }
 
     fn sources_of_system(&self, arn: &str) -> Vec<State> {
-        match self.tied_to(arn) {
-            tied if !tied.is_empty() => tied,
-            _ => self.deleted_states(arn),
-        }
+        let known_sources = self.tied_to(arn);
+        if known_sources.is_empty() { self.deleted_states(arn) } else { known_sources }
     }
 
     /// Whether a copy is of a SYSTEM backup that any of several tables may have left.
@@ -289,15 +272,12 @@ impl Transcript {
         source.path == RecoveryPath::SystemBackup && source.states.len() > 1
     }
 
-    fn add_restored(&mut self, caller: Caller, input: &Value, source: CopySource) -> Option<()> {
-        let original = source.states.last();
-        let original = original.and_then(|it| self.table(*it)?.definition.as_ref());
-        let backup = input.text("BackupArn");
-        let of_backup = backup.and_then(|it| self.backup_definitions.get(it));
-        let original = of_backup.or(original);
-        let definition = original.and_then(|it| definition_of(it, Some(input)));
-        let name = input.text("TargetTableName")?;
-        self.add(caller, name, definition, Some(source)).map(drop)
+    fn add_restored(&mut self, request: &Request, source: CopySource) -> Option<()> {
+        let current_definition = source.states.last().and_then(|it| self.table(*it)?.definition.as_ref());
+        let definition_at_backup = request.input().backup_arn.as_ref().and_then(|it| self.backup_definitions.get(it));
+        let original = definition_at_backup.or(current_definition);
+        let definition = original.and_then(|it| definition_of(it, Some(&request.body.json())));
+        self.add(request.caller, request.created_table()?, definition, Some(source)).map(drop)
     }
 
     /// `None` if the table exists: an import that is repeated with its token makes no second one.
@@ -325,25 +305,24 @@ impl Transcript {
 }
 
 impl Table {
-    fn note_change(&mut self, operation: &str, input: &Value) {
-        let is_on = |pointer| input.pointer(pointer) == Some(&Value::Bool(true));
-        match operation {
-            "UpdateContinuousBackups" => {
+    fn note_change(&mut self, request: &Request) {
+        let input = request.input();
+        match request.operation {
+            UpdateContinuousBackups => {
                 let from = self.recoverable_from.unwrap_or(self.spans.len() - 1);
-                self.recoverable_from = is_on(ENABLES_RECOVERY).then_some(from);
+                self.recoverable_from = input.enables_recovery.then_some(from);
             }
-            "UpdateTimeToLive" if is_on("/TimeToLiveSpecification/Enabled") => {
-                let name = input.text("/TimeToLiveSpecification/AttributeName");
-                self.expiry_attribute = Some(name.unwrap_or_default().to_owned());
+            UpdateTimeToLive if input.enables_time_to_live => {
+                self.expiry_attribute = Some(input.time_to_live_attribute.clone().unwrap_or_default());
                 self.is_volatile = true;
                 self.expiring_from.get_or_insert(self.spans.len() - 1);
             }
-            "UpdateTable" => {
+            UpdateTable => {
                 self.revise();
                 let before = self.definition.take();
-                self.definition = before.and_then(|it| with_index_updates(it, input));
+                self.definition = before.and_then(|it| with_index_updates(it, &request.body.json()));
             }
-            "DeleteTable" => self.is_deleted = true,
+            DeleteTable => self.is_deleted = true,
             _ => {}
         }
     }

@@ -191,7 +191,7 @@ pub fn renamed(json: &Value, name: &str, new_name: &str) -> Value {
 
 /// The part of a write that goes to the table `name`, as a write to `twin`.
 fn addressed_to(write: &Request, name: &str, twin: &str, is_shared: bool) -> Option<Request> {
-    let mut body: Value = serde_json::from_slice(&write.body).ok()?;
+    let mut body = write.body.json();
     let is_own = |it: &Value| text_names(&it.to_string(), name);
     for (field, value) in body.as_object_mut()? {
         match (field.as_str(), value) {
@@ -205,7 +205,7 @@ fn addressed_to(write: &Request, name: &str, twin: &str, is_shared: bool) -> Opt
             _ => {}
         }
     }
-    Some(Request::of(&write.operation, &renamed(&body, name, twin)))
+    Some(Request::of(write.operation, &renamed(&body, name, twin)))
 }
 
 /// The keys and indexes of a definition, with on-demand billing and the overrides of a `restore` request.

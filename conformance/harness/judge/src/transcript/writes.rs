@@ -3,19 +3,15 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
+use lookback_client::Operation::{BatchWriteItem, DeleteItem, PutItem, TransactWriteItems, UpdateItem};
 use lookback_client::Request;
 use lookback_client::body::{ItemWrite, WriteKind, item_writes, table_name};
 use lookback_findings::equality::{Canonical, canonical_item, canonical_key};
 use lookback_findings::finding::RecoveryPath;
-use lookback_findings::json::{Json as _, body_of};
-use lookback_traffic::story::without_statements;
+use lookback_traffic::statements::without_statements;
 use serde_json::Value;
 
 use super::{KnownItems, State, Table, Transcript, key_of};
-
-pub fn writes_items(operation: &str) -> bool {
-    lookback_client::access::Access::of(operation).writes_items()
-}
 
 /// What a key has to hold after a write.
 #[derive(Clone, Debug, PartialEq)]
@@ -41,9 +37,9 @@ pub(super) struct TranscribedWrite {
 /// Whether a write may be accepted without its effect: a transaction that repeats a token, or one of several
 /// statements.
 fn may_have_no_effect(request: &Request) -> bool {
-    match request.operation.as_str() {
-        "PutItem" | "UpdateItem" | "DeleteItem" | "BatchWriteItem" => false,
-        "TransactWriteItems" => body_of(request).has("ClientRequestToken"),
+    match request.operation {
+        PutItem | UpdateItem | DeleteItem | BatchWriteItem => false,
+        TransactWriteItems => request.input().has_token,
         _ => true,
     }
 }
@@ -108,9 +104,9 @@ impl ByKey {
         if !write.is_accepted && !write.is_misanswered {
             return;
         }
-        let input = serde_json::from_slice(&write.request.body).unwrap_or_default();
+        let input = write.request.body.json();
         let input = without_statements(&input).unwrap_or(input);
-        let parts = item_writes(&write.request.operation, &input);
+        let parts = item_writes(write.request.operation, &input);
         let unless_misanswered = |effect| match write.is_misanswered {
             true => KeyEffect::Misanswered,
             false => effect,

@@ -6,7 +6,6 @@
 use std::collections::BTreeSet;
 
 use lookback_case_format::case::fault::{Fault, RestartInput};
-use lookback_case_format::case::operations::Access;
 use lookback_case_format::program::{self, Action, Call};
 use serde_json::{Value, json};
 
@@ -37,7 +36,7 @@ impl Machine {
     /// Returns and clears the planned fault, if it can be injected into this request.
     pub fn take_fault_for(&mut self, request: &Call) -> Option<Fault> {
         let PlannedFault { fault, operation } = self.planned_fault?;
-        if request.call != operation.name() || !self.can_inject(fault, request) {
+        if request.call != operation || !self.can_inject(fault, request) {
             return None;
         }
 
@@ -69,7 +68,7 @@ impl Machine {
         }
         // While another job runs, an "in use" error on the retry could come from that job or from the first try. Writes
         // of items never get that error.
-        self.state.jobs.is_empty() || Access::of(&request.call).writes_items()
+        self.state.jobs.is_empty() || request.call.access().writes_items()
     }
 
     /// Stops and starts the service. With a `load`, clients write to an extra table until the service stops.

@@ -235,7 +235,7 @@ impl Machine {
             pattern = json!({ "$all": patterns });
         }
         let paging = [listing.entries, listing.cursor, listing.cursor_field];
-        self.push(build::pages(listing.operation.name(), without_nulls(input), paging, Some(pattern)));
+        self.push(build::pages(listing.operation, without_nulls(input), paging, Some(pattern)));
     }
 }
 

@@ -42,7 +42,7 @@ impl Machine {
     /// Records a request that is about to be sent, so that later operations can repeat it. Does nothing if it is sent
     /// without its token.
     pub fn remember_request(&mut self, token: Token, request: &Call, kind: SentKind) {
-        let Some(field) = token_field(&request.call) else {
+        let Some(field) = token_field(request.call) else {
             return;
         };
         if request.input.get(field).is_none() {
@@ -52,7 +52,7 @@ impl Machine {
         self.state.tokens.retain(|_, sent| sent.token != token.text);
         let sent = RepeatableRequest {
             token: token.text,
-            request: Call::new(&request.call, request.input.clone()),
+            request: Call::new(request.call, request.input.clone()),
             kind,
             first_sent: self.state.now,
             last_sent: self.state.now,

@@ -8,7 +8,7 @@
 //! shows the result.
 
 use lookback_case_format::program::Action;
-use lookback_client::access::Access;
+use lookback_client::Access;
 use lookback_client::ledger::created_table_pointer;
 use lookback_findings::json::Json;
 use serde_json::Value;
@@ -80,7 +80,7 @@ fn supersedes(step: &Action, earlier: &Value, field: &str) -> bool {
     if agree_in(input, earlier, "ResourceArn") {
         return true;
     }
-    let deletes_table = operation == Api::DeleteTable.name();
+    let deletes_table = operation == Api::DeleteTable;
     let sets_field_again = input.has(field);
     let ends_throughput = input.has("BillingMode") && field.ends_with("Throughput");
     agree_in(input, earlier, "TableName") && (deletes_table || sets_field_again || ends_throughput)
@@ -98,7 +98,7 @@ impl StepsWithOrigins<'_> {
     fn find_call(self, position: usize, operation: Api, field: &str, text: &str) -> Option<usize> {
         self.find_after(position, |step| {
             let request = step.request();
-            request.is_some_and(|(name, input)| name == operation.name() && input.is(field, text))
+            request.is_some_and(|(name, input)| name == operation && input.is(field, text))
         })
     }
 
@@ -176,7 +176,7 @@ impl StepsWithOrigins<'_> {
             Api::ExportTableToPointInTime => self.comparison_of_export(restart, &new_arn(step)?),
             // Restores and imports remain.
             _ => {
-                let new_table = input.text(created_table_pointer(operation.name())?)?;
+                let new_table = input.text(created_table_pointer(operation)?)?;
                 self.comparison_of_table(restart, new_table)
             }
         }

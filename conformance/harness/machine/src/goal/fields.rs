@@ -5,7 +5,6 @@
 //! A field is named by its *path*: a JSON pointer without the positions in lists, such as
 //! `/GlobalSecondaryIndexes/OnDemandThroughput` or `/InputCompressionType=ZSTD`.
 
-use lookback_client::access::Access;
 use lookback_findings::json::Json;
 use lookback_protocol::shape::{self, Kind, Shape};
 use serde_json::Value;
@@ -165,7 +164,7 @@ enum FieldOwner<'a> {
 
 fn goals(operation: Api, source: FieldOwner<'_>) -> Vec<Goal> {
     // The random tests of item operations, in `lookback_traffic`, cover the fields of writes.
-    if Access::of(operation.name()).writes_items() {
+    if operation.access().writes_items() {
         return Vec::new();
     }
     let model = shape::api().ok().known("the API model");

@@ -1,8 +1,6 @@
 //! The API operations that have [goals](super::Goal), and the feature that each needs. A run should try each of them
 //! with every fault, every optional field and every reason for a rejection. `goal` derives those lists from this one.
 
-use lookback_client::access::Access;
-
 use crate::{Api, Feature};
 
 /// Each operation, with the feature that its goals need, if any. Those that recover items come first.
@@ -37,12 +35,12 @@ pub(super) fn all() -> impl Iterator<Item = Api> {
 
 /// The operations that only read.
 pub(super) fn reads() -> impl Iterator<Item = Api> {
-    all().filter(|operation| Access::of(operation.name()).is_read())
+    all().filter(|operation| operation.access().is_read())
 }
 
 /// The operations that change something.
 pub(super) fn changes() -> impl Iterator<Item = Api> {
-    all().filter(|operation| !Access::of(operation.name()).is_read())
+    all().filter(|operation| !operation.access().is_read())
 }
 
 /// The place of an operation in the list, in which those without goals of their own come last.

@@ -9,7 +9,7 @@ use std::ops::RangeInclusive;
 use lookback_case_format::case::PagesStep;
 use lookback_case_format::case::fault::{Fault, Load};
 use lookback_case_format::program::{Action, Call, Restart};
-use lookback_client::access::Access;
+use lookback_client::Access;
 use lookback_client::ledger::created_table_pointer;
 use lookback_findings::json::Json;
 use serde_json::Value;
@@ -138,7 +138,7 @@ impl StepsWithOrigins<'_> {
             return None;
         }
         let mut tokens = fields::KEPT_TOKENS.into_iter();
-        let (operation, path) = tokens.find(|(it, _)| step.operation() == Some(it.name()))?;
+        let (operation, path) = tokens.find(|(it, _)| step.operation() == Some(it.name().into()))?;
         // The response shows a second export or import, but only the items show a second transaction.
         let by = if step.writes_items() { self.read_after_restart(operation, position, position)? } else { position };
         let goal = Goal::Kept(fault, operation, path);
@@ -151,7 +151,7 @@ fn makes_setting(step: &Action, operation: Api, path: &str) -> bool {
     let Some((name, input)) = step.request() else {
         return false;
     };
-    if step.wants_error() || name != operation.name() {
+    if step.wants_error() || name != operation {
         return false;
     }
     input.pointer(path).is_some_and(|value| !fields::is_default(path, value))
@@ -201,7 +201,7 @@ fn goal_of_label(step: &Action, origin: &Origin) -> Option<Goal> {
 
 /// The operation that a step sends, if that has goals.
 fn operation_of(step: &Action) -> Option<Api> {
-    operations::named(step.operation()?)
+    operations::named(step.operation()?.name())
 }
 
 fn goals_of_call(operation: Api, call: &Call) -> Vec<Goal> {

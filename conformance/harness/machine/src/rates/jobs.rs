@@ -5,6 +5,7 @@
 
 use lookback_case_format::program::build::wait;
 use lookback_case_format::program::{Action, Call, Program};
+use lookback_client::Operation as Api;
 use serde_json::{Value, json};
 
 use super::{Draw, create_backup, enable_recovery, variable};
@@ -38,7 +39,7 @@ impl Restore {
             Self::FromBackup => {
                 let arn = variable(&backup_name(place));
                 let input = json!({ "BackupArn": arn, "TargetTableName": target });
-                Call::new("RestoreTableFromBackup", input)
+                Call::new(Api::RestoreTableFromBackup, input)
             }
             Self::ToPointInTime => {
                 let input = json!({
@@ -46,7 +47,7 @@ impl Restore {
                     "TargetTableName": target,
                     "UseLatestRestorableTime": true,
                 });
-                Call::new("RestoreTableToPointInTime", input)
+                Call::new(Api::RestoreTableToPointInTime, input)
             }
         }
     }
@@ -104,7 +105,7 @@ impl Draw {
                 noted(kind.call(place, &target(place)), &refusal)
             })));
             for place in 0..size {
-                let poll = Call::new("DescribeTable", json!({ "TableName": target(place) }));
+                let poll = Call::new(Api::DescribeTable, json!({ "TableName": target(place) }));
                 let is_active = json!({ "Table": { "TableStatus": "ACTIVE" } });
                 steps.push(self.await_job(poll, is_active, job_count));
             }
@@ -134,7 +135,7 @@ impl Draw {
         let mut steps = Vec::new();
         if self.has_point_in_time {
             let rejected = Restore::ToPointInTime.call(0, &variable(TABLE)).observed();
-            let enabling = Call::new("UpdateContinuousBackups", enable_recovery(TABLE));
+            let enabling = Call::new(Api::UpdateContinuousBackups, enable_recovery(TABLE));
             steps.push(Action::Call(enabling));
             // The restores of earlier programs end too.
             steps.push(wait((2 * HOUR_S + LAG_WAIT_S) as f64));
@@ -152,7 +153,7 @@ impl Draw {
             true => CONCURRENT_EXPORTS_MAX / EXPORTS_PER_WAVE + 1,
             false => 1,
         };
-        let enabling = Call::new("UpdateContinuousBackups", enable_recovery(TABLE));
+        let enabling = Call::new(Api::UpdateContinuousBackups, enable_recovery(TABLE));
         let mut steps = vec![Action::Call(enabling)];
         for wave in 0..wave_count {
             steps.extend(self.has_movable_clock().then(|| wait(EXPORT_WAVE_S)));
@@ -165,10 +166,10 @@ impl Draw {
                 let refusal = format!(
                     "the {nth} export in a row is refused, although fewer than {CONCURRENT_EXPORTS_MAX} are running"
                 );
-                let export = Call::new("ExportTableToPointInTime", export_request(number));
+                let export = Call::new(Api::ExportTableToPointInTime, export_request(number));
                 steps.push(noted(export.bind("export", "/ExportDescription/ExportArn"), &refusal));
             }
-            let poll = Call::new("DescribeExport", json!({ "ExportArn": "${export}" }));
+            let poll = Call::new(Api::DescribeExport, json!({ "ExportArn": "${export}" }));
             let has_ended = json!({ "ExportDescription": { "ExportStatus": "COMPLETED" } });
             steps.push(self.await_job(poll, has_ended, 1));
         }

@@ -14,6 +14,7 @@
 
 use lookback_case_format::case::rates::{Beat, LIMITED, RatePattern, SameCalls, judged_rate};
 use lookback_case_format::program::Program;
+use lookback_client::Operation as Api;
 use serde_json::json;
 
 use super::{Draw, create_backup, enable_recovery, variable};
@@ -25,10 +26,10 @@ const MINUTE_MS: u32 = 60 * SECOND_MS;
 const HOUR_MS: u32 = 60 * MINUTE_MS;
 const DAY_MS: u32 = 24 * HOUR_MS;
 
-const CREATE: &str = "CreateBackup";
-const DELETE: &str = "DeleteBackup";
+const CREATE: Api = Api::CreateBackup;
+const DELETE: Api = Api::DeleteBackup;
 /// The operations that an application polls.
-const POLLED: [&str; 3] = ["DescribeBackup", "ListBackups", "DescribeContinuousBackups"];
+const POLLED: [Api; 3] = [Api::DescribeBackup, Api::ListBackups, Api::DescribeContinuousBackups];
 /// The tables, each with the variable that holds the ARN of its backup.
 const TABLES: [(&str, &str); 2] = [("orders", "first"), ("users", "second")];
 /// On a real clock, the patterns get this share of the time. The rest is for their backups, and for a pattern that is
@@ -44,11 +45,11 @@ enum Subject {
     Missing,
 }
 
-fn rate(operation: &str) -> u16 {
+fn rate(operation: Api) -> u16 {
     judged_rate(operation).known("the rate of an operation")
 }
 
-fn calls(operation: &str, subject: Subject, count: u16) -> SameCalls {
+fn calls(operation: Api, subject: Subject, count: u16) -> SameCalls {
     let [first, second] = TABLES.map(|(table, backup)| (variable(table), variable(backup)));
     let (table, arn) = match subject {
         Subject::FirstTable => first,
@@ -58,7 +59,7 @@ fn calls(operation: &str, subject: Subject, count: u16) -> SameCalls {
     let input = match (operation, subject) {
         (DELETE, Subject::Missing) => json!({ "BackupArn": arn }),
         // A limiter may charge by the size of a page.
-        ("ListBackups", Subject::SecondTable) => json!({ "TableName": table, "Limit": 100 }),
+        (Api::ListBackups, Subject::SecondTable) => json!({ "TableName": table, "Limit": 100 }),
         _ => return SameCalls::about(operation, &json!(table), &json!(arn), count),
     };
     SameCalls::new(operation, input, count)
@@ -77,7 +78,7 @@ fn named(name: impl Into<String>, beats: Vec<Beat>) -> RatePattern {
 }
 
 /// Each backup has to be deleted again, so most patterns create few.
-fn all_but_create() -> impl Iterator<Item = &'static str> {
+fn all_but_create() -> impl Iterator<Item = Api> {
     LIMITED.into_iter().filter(|it| *it != CREATE)
 }
 
@@ -128,7 +129,7 @@ impl Draw {
     }
 
     fn bursts(&mut self) -> RatePattern {
-        let burst = all_but_create().map(|it| calls(it, self.table(), rate(it)));
+        let burst = all_but_create().map(|it| calls(it.into(), self.table(), rate(it.into())));
         named("in bursts a second apart", vec![beat(SECOND_MS, 2, burst)])
     }
 
@@ -137,7 +138,7 @@ impl Draw {
     fn uneven_groups(&mut self) -> RatePattern {
         let mut beats = Vec::new();
         for _ in 0..3 {
-            let group = Vec::from_iter(all_but_create().map(|it| calls(it, self.table(), rate(it) / 5)));
+            let group = Vec::from_iter(all_but_create().map(|it| calls(it.into(), self.table(), rate(it.into()) / 5)));
             let gap_ms = self.between(30, 90);
             beats.push(beat(SECOND_MS - 4 * gap_ms, 1, group.clone()));
             beats.push(beat(gap_ms, 4, group));
@@ -161,11 +162,11 @@ impl Draw {
             let mut excess = Vec::new();
             for operation in exceeding {
                 let extra_count = self.count_between(35, 45);
-                let count = rate(operation) + extra_count;
-                excess.push(calls(operation, Subject::SecondTable, count));
+                let count = rate(*operation) + extra_count;
+                excess.push(calls(*operation, Subject::SecondTable, count));
             }
-            excess.extend(others.iter().map(|it| calls(it, Subject::SecondTable, 2)));
-            let full = exceeding.iter().map(|it| calls(it, Subject::SecondTable, rate(it)));
+            excess.extend(others.iter().map(|it| calls(*it, Subject::SecondTable, 2)));
+            let full = exceeding.iter().map(|it| calls(*it, Subject::SecondTable, rate(*it)));
             let beats = vec![in_a_row(beat(0, 1, excess)), beat(2 * SECOND_MS, 1, full)];
             named("after a burst above a limit", beats)
         })
@@ -192,11 +193,11 @@ impl Draw {
         };
         let item = json!({ "TableName": "${orders}", "Item": { "pk": { "S": "a" } } });
         let mut all = Vec::from_iter(all_but_create().flat_map(on_both_tables));
-        all.extend(["DescribeTable", "Scan"].map(|it| calls(it, Subject::FirstTable, 1)));
-        all.push(SameCalls::new("PutItem", item, 1));
+        all.extend([Api::DescribeTable, Api::Scan].map(|it| calls(it, Subject::FirstTable, 1)));
+        all.push(SameCalls::new(Api::PutItem, item, 1));
         if self.has_point_in_time {
             let input = enable_recovery("users");
-            all.push(SameCalls::new("UpdateContinuousBackups", input, 1));
+            all.push(SameCalls::new(Api::UpdateContinuousBackups, input, 1));
         }
         let polled = POLLED.into_iter().take(2).flat_map(on_both_tables);
         let beats = vec![beat(SECOND_MS, 10, all), beat(SECOND_MS, 22, polled)];
@@ -225,7 +226,7 @@ impl Draw {
         pauses.map(|(length, pause_ms)| {
             let table = self.table();
             let burst = |create_count| {
-                let others = all_but_create().map(|it| calls(it, table, rate(it)));
+                let others = all_but_create().map(|it| calls(it.into(), table, rate(it.into())));
                 Vec::from_iter(others.chain([calls(CREATE, table, create_count)]))
             };
             let create_count = if pause_ms == weeks_ms { rate(CREATE) } else { 2 };

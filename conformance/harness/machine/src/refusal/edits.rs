@@ -100,7 +100,7 @@ fn take_existing_name(input: Value, operation: Api, state: &MachineState) -> Opt
     }
     // Any table will do. There is no random generator here, so an unrelated count varies the choice.
     let name = names.get(state.instants.len() % names.len())?;
-    let pointer = created_table_pointer(operation.name())?;
+    let pointer = created_table_pointer(operation)?;
     replace(input, pointer, full_name(name))
 }
 

@@ -172,10 +172,10 @@ fn form(operation: &str, input: &Value) -> String {
 /// The valid requests that the runner sends for a step, each as its operation and its body.
 fn requests(step: &Action) -> Vec<(&str, Value)> {
     match step {
-        Action::Call(call) if !step.wants_error() => vec![(&call.call, call.input.clone())],
-        Action::Pages(read) if read.pages.starts_with("List") || read.input.get("IndexName").is_some() => {
+        Action::Call(call) if !step.wants_error() => vec![(call.call.name(), call.input.clone())],
+        Action::Pages(read) if read.pages.name().starts_with("List") || read.input.get("IndexName").is_some() => {
             let with_cursor = merged(read.input.clone(), json!({ &read.as_input: "" }));
-            vec![(&read.pages, read.input.clone()), (&read.pages, with_cursor)]
+            vec![(read.pages.name(), read.input.clone()), (read.pages.name(), with_cursor)]
         }
         Action::Export(files) => vec![("DescribeExport", json!({ "ExportArn": files.export }))],
         // A wait for the lag asks for the latest restorable time.

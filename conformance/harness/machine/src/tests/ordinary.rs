@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lookback_case_format::program::Action;
+use lookback_client::Operation as Api;
 use lookback_findings::json::Json;
 use serde_json::Value;
 
@@ -107,7 +108,7 @@ fn recoveries(script: &Script) -> Vec<Recovery> {
             continue;
         };
         let is_saved = variable.starts_with("${backup") || variable.starts_with("${instant");
-        if operation == "DescribeBackup" || step.wants_error() || !is_saved {
+        if operation == Api::DescribeBackup || step.wants_error() || !is_saved {
             continue;
         }
         let captured = defined[variable];
@@ -135,7 +136,7 @@ fn pairs(script: &Script) -> BTreeSet<Pair> {
     let text_of = |step: &Action| step.request().map_or(String::new(), |it| it.1.to_string());
     let texts = Vec::from_iter(steps.iter().map(text_of));
     let events_of = |(step, text): (&Action, &String)| {
-        let is_sent = |(name, part): &(&str, &str)| step.operation() == Some(name) && text.contains(part);
+        let is_sent = |(name, part): &(&str, &str)| step.operation() == Some((*name).into()) && text.contains(part);
         Vec::from_iter(EVENTS.into_iter().filter(is_sent))
     };
     let events = Vec::from_iter(steps.iter().zip(&texts).map(events_of));

@@ -24,7 +24,7 @@ fn error_of_restore(earlier: &[Operation], source: RestoreSource, obstacle: Obst
         return None;
     }
     let mut steps = machine.program.steps.iter();
-    let request = steps.find(|step| step.operation() == Some(operation.name()));
+    let request = steps.find(|step| step.operation() == Some(operation));
     let step_in_file = request.unwrap().file();
     Some(step_in_file.text("/expect/error").unwrap().to_owned())
 }

@@ -10,7 +10,7 @@ use serde_json::{Map, Value, json};
 use super::{ABSENT, ALIASED, AttributeEdit, ItemAction, ItemChange, ItemWrite, Route, WriteCondition};
 use crate::operation::Name;
 use crate::state::expiry::HARD_EXPIRY_NAMES;
-use crate::step::{call, call_by_name, merged, without_nulls};
+use crate::step::{call, merged, without_nulls};
 use crate::{Api, Item};
 
 /// Gives the text by which a request names a table: its full name or its ARN.
@@ -47,12 +47,12 @@ impl ItemWrite {
             return None;
         }
         Some(match self.route {
-            Route::StatementBatch => call_by_name("BatchExecuteStatement", json!({ "Statements": statements })),
+            Route::StatementBatch => call(Api::BatchExecuteStatement, json!({ "Statements": statements })),
             Route::StatementTransaction => {
                 let input = json!({ "TransactStatements": statements });
-                call_by_name("ExecuteTransaction", input)
+                call(Api::ExecuteTransaction, input)
             }
-            _ => call_by_name("ExecuteStatement", statements.into_iter().next()?),
+            _ => call(Api::ExecuteStatement, statements.into_iter().next()?),
         })
     }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use lookback_case_format::pattern::item;
-use lookback_protocol::wire::Operation::CreateTable;
+use lookback_client::Operation::CreateTable;
 use serde_json::{Value, json};
 
 use super::slice::{is_precondition, slice};

@@ -1,7 +1,7 @@
 //! Replaces the expiry of an item by its deletion, so that a failure names the time to live only if no other deletion
 //! will do.
 
-use lookback_protocol::wire::Operation::{DeleteItem, PutItem, UpdateTimeToLive};
+use lookback_client::Operation::{DeleteItem, PutItem, UpdateTimeToLive};
 use serde_json::{Value, json};
 
 use super::{Edit, edit};

@@ -8,7 +8,7 @@
 
 use std::collections::BTreeMap;
 
-use lookback_protocol::wire::Operation::{CreateTable, GetItem, ImportTable};
+use lookback_client::Operation::{CreateTable, GetItem, ImportTable};
 use serde_json::Value;
 
 use super::{Edit, edit};
@@ -83,7 +83,7 @@ pub fn rename_tables_of(step: &mut Step, new_names: &NewNames) {
 fn rename_tables(sequence: &mut Sequence) {
     let mut roles = Vec::new();
     for step in &sequence.steps {
-        let role = match step.known_operation() {
+        let role = match step.operation() {
             Some(CreateTable) => "table",
             Some(ImportTable) => "imported",
             _ => "restored",

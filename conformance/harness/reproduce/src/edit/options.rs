@@ -1,7 +1,7 @@
 //! A shrinking pass that removes the optional parts of requests and assertions, such as a `Limit` or a
 //! `ConditionExpression`. It is listed in `edit::PASSES`.
 
-use lookback_protocol::wire::Operation::Query;
+use lookback_client::Operation::Query;
 use serde_json::{Value, json};
 
 use super::requests::request_pointers;

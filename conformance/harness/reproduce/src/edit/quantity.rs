@@ -7,7 +7,7 @@
 use std::ops::Range;
 
 use lookback_case_format::bind::Bindings;
-use lookback_protocol::wire::Operation::{BatchWriteItem, PutItem, Query};
+use lookback_client::Operation::{BatchWriteItem, PutItem, Query};
 use serde_json::{Value, json};
 
 use super::{Edit, edit};

@@ -1,7 +1,7 @@
 //! Shrinking passes that replace requests by simpler ones, such as a batch by single writes. Used by `edit::PASSES` and
 //! `guesses`.
 
-use lookback_protocol::wire::Operation::{BatchWriteItem, ImportTable, PutItem, TransactWriteItems, UpdateItem};
+use lookback_client::Operation::{self, BatchWriteItem, ImportTable, PutItem, TransactWriteItems, UpdateItem};
 use serde_json::{Value, json};
 
 use super::{Edit, as_transaction, both, edit, remove_part, replace_step};
@@ -61,7 +61,7 @@ fn imports_object_of(step: &Step, put: &Step) -> bool {
 
 /// A copy of the step with another request. Its assertions were about the response to the old request, so they are
 /// dropped, and the new request only has to succeed. A step that expects an error still does.
-fn with_request(step: &Step, operation: &str, input: Value) -> Step {
+fn with_request(step: &Step, operation: Operation, input: Value) -> Step {
     let mut step = step.clone();
     if !step.wants_error() {
         step.remove_checks();
@@ -78,7 +78,7 @@ pub fn without_statements(sequence: &Sequence) -> Vec<Edit> {
     let mut edits = Vec::new();
     for (position, step) in sequence.select_setup(Step::is_statement) {
         if let Some(transaction) = as_transaction(step.input()) {
-            let plain = with_request(step, TransactWriteItems.name(), transaction);
+            let plain = with_request(step, TransactWriteItems, transaction);
             edits.push(replace_step(position, plain));
         }
     }
@@ -117,7 +117,7 @@ fn single_write(step: &Step, entry: &RequestEntry<'_>) -> Option<Step> {
         input.set("TableName", table.as_str());
     }
     let operation = format!("{}Item", kind.trim_end_matches("Request"));
-    Some(with_request(step, &operation, input))
+    Some(with_request(step, (&operation).into(), input))
 }
 
 /// Replaces an UpdateItem by a PutItem of its key. The item gets an attribute such as `"version": {"S": "version 2"}`,
@@ -133,7 +133,7 @@ pub fn puts_for_updates(sequence: &Sequence) -> Vec<Edit> {
         let mut item = update.input().at("Key").clone();
         item.set("version", json!({ "S": format!("version {position}") }));
         let input = json!({ "TableName": update.input().at("TableName"), "Item": item });
-        edits.push(replace_step(position, with_request(update, PutItem.name(), input)));
+        edits.push(replace_step(position, with_request(update, PutItem, input)));
     }
     edits
 }

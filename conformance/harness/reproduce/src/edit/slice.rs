@@ -6,11 +6,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lookback_protocol::wire::Operation::{CreateBackup, CreateTable, ExportTableToPointInTime};
-
 use super::{Edit, edit};
 use crate::sequence::Sequence;
 use crate::step::{self, Access, Step};
+use lookback_client::Operation::{CreateBackup, CreateTable, ExportTableToPointInTime};
 
 /// The names of tables and variables.
 type Names = BTreeSet<String>;

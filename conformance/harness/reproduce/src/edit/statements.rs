@@ -52,7 +52,7 @@ impl<'a> Insert<'a> {
 pub fn as_transaction(input: &Value) -> Option<Value> {
     let Some(Insert { table, attributes }) = Insert::parse(input) else {
         // The generator of traffic writes all other statements, and knows their effect.
-        return lookback_traffic::story::without_statements(input);
+        return lookback_traffic::statements::without_statements(input);
     };
     let item = Value::from_iter(attributes.into_iter().map(|(name, it)| (name, it.clone())));
     Some(json!({ "TransactItems": [{ "Put": { "TableName": table, "Item": item } }] }))

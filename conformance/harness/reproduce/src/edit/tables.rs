@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use lookback_protocol::wire::Operation::UpdateTable;
+use lookback_client::Operation::UpdateTable;
 use serde_json::{Value, json};
 
 use super::{Edit, both, edit_step, remove_part};

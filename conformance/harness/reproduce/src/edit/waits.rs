@@ -8,8 +8,8 @@
 use std::collections::BTreeSet;
 
 use lookback_case_format::program::build;
+use lookback_client::Operation::UpdateContinuousBackups;
 use lookback_findings::margins::{BAND_S, DAY_S, INSTANT_S, LAG_WAIT_S, PERIOD_S_MIN};
-use lookback_protocol::wire::Operation::UpdateContinuousBackups;
 
 use super::{Edit, Fate, edit_or_delete, edit_step};
 use crate::json::Json;

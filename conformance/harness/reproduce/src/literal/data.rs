@@ -13,9 +13,9 @@ use std::collections::BTreeSet;
 use lookback_case_format::case::{LetStep, OneOrMany, PutStep};
 use lookback_case_format::program::Round;
 use lookback_case_format::program::build::{error, status};
+use lookback_client::Operation::{DescribeTable, TransactWriteItems};
 use lookback_protocol::value::Item;
 use lookback_protocol::wire::AnswerItem;
-use lookback_protocol::wire::Operation::{DescribeTable, TransactWriteItems};
 use lookback_runner::run::generated_objects;
 use lookback_traffic::dataset::{Activity, Contents, Dataset, Expected, Schema, Write};
 use serde::Deserialize as _;
@@ -256,7 +256,7 @@ fn remove_expired(writes: &mut Vec<Write>, at_s: u64) -> BTreeSet<usize> {
 
 /// The step that sends a generated write, and expects its outcome.
 fn call_of(write: &Write, input: Value) -> Step {
-    let mut call = step::call_by_name(write.operation, input);
+    let mut call = step::call(write.operation.into(), input);
     match write.expected {
         Expected::ConditionFails => {
             let name = if call.calls(TransactWriteItems) {

@@ -8,10 +8,10 @@
 use std::collections::BTreeMap;
 
 use lookback_case_format::program::build;
+use lookback_client::Operation::{BatchGetItem, GetItem, Query, Scan};
 use lookback_findings::finding::{Read, ReadBy};
 use lookback_findings::margins::INDEX_WITHIN_S;
 use lookback_protocol::value::Item;
-use lookback_protocol::wire::Operation::{BatchGetItem, GetItem, Query, Scan};
 use lookback_traffic::dataset::{Contents, Index, Scalar, Schema};
 use serde_json::{Value, json};
 

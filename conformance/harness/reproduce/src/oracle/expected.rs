@@ -11,7 +11,7 @@
 //! The update never adds a kind of assertion, such as an order of items, that the original check did not make.
 
 use lookback_case_format::pattern::item;
-use lookback_protocol::wire::Operation::Query;
+use lookback_client::Operation::Query;
 use serde_json::{Value, json};
 
 use super::OracleError;

@@ -10,11 +10,11 @@ use std::time::Duration;
 
 use lookback_case_format::case::Expectation;
 use lookback_case_format::program::{Action, Program};
+use lookback_client::Operation::{DescribeImport, TransactWriteItems};
 use lookback_client::wrapper::{Pending, Wrapper};
 use lookback_client::{Identities, RawAnswer, Request, Target};
 use lookback_in_process::model::Model;
 use lookback_in_process::reference;
-use lookback_protocol::wire::Operation::{DescribeImport, TransactWriteItems};
 use lookback_reference::{Choices, Settings};
 use lookback_runner::run::{CaseResult, Options, Policy, judge_program};
 use serde_json::Value;
@@ -55,16 +55,15 @@ fn parsed(body: &[u8]) -> Option<Value> {
 /// The TransactWriteItems that has the same effect as a request with PartiQL. The model has no PartiQL, but the
 /// statements that Lookback generates can be translated. `None` for any other request.
 fn as_transaction(request: &Request) -> Option<Request> {
-    if Access::of(&request.operation) != Access::Statement {
+    if request.operation.access() != Access::Statement {
         return None;
     }
     let input = edit::as_transaction(&parsed(&request.body)?)?;
-    Some(Request::of(TransactWriteItems.name(), &input))
+    Some(Request::of(TransactWriteItems, &input))
 }
 
 fn shows_failed_import(request: &Request, answer: &RawAnswer) -> bool {
-    request.operation == DescribeImport.name()
-        && parsed(&answer.body).is_some_and(|body| body.is(IMPORT_STATUS, "FAILED"))
+    request.operation == DescribeImport && parsed(&answer.body).is_some_and(|body| body.is(IMPORT_STATUS, "FAILED"))
 }
 
 impl Wrapper for Adapter {

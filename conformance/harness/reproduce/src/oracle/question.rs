@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lookback_case_format::knowledge::flaws_of;
 use lookback_case_format::program::build;
-use lookback_protocol::wire::Operation::GetItem;
+use lookback_client::Operation::GetItem;
 use serde_json::{Value, json};
 
 use super::expected::{self, FROM_MODEL};

@@ -11,12 +11,12 @@ use std::collections::BTreeMap;
 
 use lookback_case_format::case::Expectation;
 use lookback_case_format::program::build;
-use lookback_findings::finding::Finding;
-use lookback_findings::margins::DESCRIPTION_STALE_S;
-use lookback_protocol::wire::Operation::{
+use lookback_client::Operation::{
     self, DescribeBackup, DescribeContinuousBackups, DescribeExport, DescribeImport, ListBackups, ListExports,
     ListImports,
 };
+use lookback_findings::finding::Finding;
+use lookback_findings::margins::DESCRIPTION_STALE_S;
 
 use super::conditions::{IfAbsent, ResponsePart};
 use super::delays::is_retry;

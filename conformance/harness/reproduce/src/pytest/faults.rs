@@ -15,9 +15,9 @@ use std::collections::BTreeSet;
 
 use lookback_case_format::case::fault::{Fault, Load, errors_of_overlap, errors_of_repetition};
 use lookback_case_format::program::Restart;
+use lookback_client::Operation::{self, CreateBackup, ImportTable};
 use lookback_findings::finding::{Finding, Harm};
 use lookback_findings::margins::INDEX_WITHIN_S;
-use lookback_protocol::wire::Operation::{CreateBackup, ImportTable};
 use serde_json::{Value, json};
 
 use super::requests::Invocation;
@@ -86,7 +86,7 @@ fn compared_read(restart: &Restart, position: usize) -> Step {
     let Some((operation, input)) = read.and_then(only_field) else {
         unreachable!("a restart has lost its read");
     };
-    step::call_by_name(operation, input.clone())
+    step::call(operation.into(), input.clone())
 }
 
 impl<'s> TestWriter<'s> {
@@ -95,7 +95,7 @@ impl<'s> TestWriter<'s> {
         self.finding_of(step)?.harm()
     }
 
-    pub(super) fn write_call_with_fault(&mut self, step: &Step, operation: &str) {
+    pub(super) fn write_call_with_fault(&mut self, step: &Step, operation: Operation) {
         // A fault makes the client send the request again, while its first copy may still be at work. The test's client
         // has to retry the errors that this causes, such as `TransactionInProgressException`.
         for error in errors_of_overlap(operation) {

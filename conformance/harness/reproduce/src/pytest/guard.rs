@@ -10,10 +10,10 @@
 use std::collections::BTreeSet;
 
 use lookback_case_format::case::fault::Load;
+use lookback_client::Operation::{self, CreateBackup};
 use lookback_client::Request;
 use lookback_client::body::table_name;
 use lookback_client::ledger::reach::{self, Reached};
-use lookback_protocol::wire::Operation::CreateBackup;
 use serde_json::Value;
 
 use crate::json::{Json, as_text, template};
@@ -26,10 +26,10 @@ const STAND_IN_PREFIX: &str = "lookback-own-prefix";
 const OWN_ARNS: [&str; 3] = ["/TableDescription/TableArn", "/Table/TableArn", "/BackupDetails/BackupArn"];
 
 /// The request of a step as the guard of `check` would see it.
-fn request(step: &Step, operation: &str, body: &str) -> Request {
+fn request(step: &Step, operation: Operation, body: &str) -> Request {
     let raw = step.raw().cloned().unwrap_or_default();
     let mut request = Request::of(operation, &Value::Null);
-    request.body = body.replace("${case}", STAND_IN_PREFIX).into_bytes();
+    request.body = body.replace("${case}", STAND_IN_PREFIX).into_bytes().into();
     request.target = raw.target.unwrap_or(request.target);
     request.headers = raw.headers.into_iter().collect();
     request.method = raw.method;
@@ -58,7 +58,7 @@ pub fn mark(sequence: &Sequence, steps: &mut [Step]) -> Result<(), String> {
 
 fn reason_to_skip(step: &Step, why: &str) -> String {
     // The only step without an operation that can be refused is an upload to S3.
-    let operation = step.operation().unwrap_or("PutObject");
+    let operation = step.operation().unwrap_or(Operation::Other("PutObject"));
     format!("{operation} could change something that this test has not created, because {why}")
 }
 

@@ -1,6 +1,6 @@
 //! Builds the Python expression that sends a step's request through boto3, for `calls`, `faults` and `steps`.
 
-use lookback_protocol::wire::Operation::{BatchWriteItem, CreateTable, ImportTable};
+use lookback_client::Operation::{BatchWriteItem, CreateTable, ImportTable};
 use serde_json::Value;
 
 use super::values::{joined, quoted};
@@ -121,10 +121,10 @@ impl TestWriter<'_> {
         };
         let client = self.client(step);
         let method = if shapes::is_known(step) {
-            format!("{client}.{}", snake_case(operation))
+            format!("{client}.{}", snake_case(operation.name()))
         } else {
             // boto3 would refuse the request. This helper returns a function that sends it unchecked.
-            format!("sender({client}, {})", quoted(operation))
+            format!("sender({client}, {})", quoted(operation.name()))
         };
         if step.calls(CreateTable)
             && let Some(definition) = self.definition(input)

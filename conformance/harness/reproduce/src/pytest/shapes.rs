@@ -18,7 +18,7 @@ const STATEMENT_FIELDS: [&str; 6] =
 
 /// Whether the request of a step has only the fields and types of the API model, so that boto3 accepts it.
 pub fn is_known(step: &Step) -> bool {
-    let operation = step.operation().and_then(|name| api().ok()?.operations.get(name));
+    let operation = step.operation().and_then(|name| api().ok()?.operations.get(name.name()));
     if let Some(operation) = operation {
         return fits(&operation.input, step.input());
     }

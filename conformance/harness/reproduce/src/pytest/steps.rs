@@ -238,7 +238,7 @@ impl TestWriter<'_> {
             }
             Action::Restart(restart) => self.write_restart(step, restart),
             Action::Call(call) if call.fault.is_some() => {
-                self.write_call_with_fault(step, &call.call);
+                self.write_call_with_fault(step, call.call);
             }
             Action::Call(_) | Action::Pages(_) => self.write_call(step),
             // `crate::literal` has replaced rounds of generated writes, and loops, by plain steps.

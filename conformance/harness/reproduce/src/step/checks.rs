@@ -6,7 +6,7 @@
 
 use lookback_case_format::case::{Expectation, OneOrMany, Quantity};
 use lookback_case_format::program::build::{body, status};
-use lookback_protocol::wire::Operation::BatchWriteItem;
+use lookback_client::Operation::BatchWriteItem;
 use serde_json::{Value, json};
 
 use super::{Action, Step};

@@ -3,8 +3,8 @@
 
 use lookback_case_format::case::Raw;
 use lookback_case_format::case::step::OtherCaller;
+use lookback_client::Operation::{CreateTable, DeleteItem, ImportTable, PutItem, UpdateItem};
 use lookback_client::body;
-use lookback_protocol::wire::Operation::{CreateTable, DeleteItem, PutItem, UpdateItem};
 use serde_json::Value;
 
 use super::{Action, Step};
@@ -78,8 +78,8 @@ impl Step {
     /// The JSON pointer to the table's definition in a CreateTable or an ImportTable.
     pub fn definition_pointer(&self) -> Option<&'static str> {
         match self.operation()? {
-            "CreateTable" => Some(""),
-            "ImportTable" => Some("/TableCreationParameters"),
+            CreateTable => Some(""),
+            ImportTable => Some("/TableCreationParameters"),
             _ => None,
         }
     }
@@ -99,7 +99,7 @@ impl Step {
         if self.wants_error() {
             return None;
         }
-        body::created_table(self.known_operation()?.name(), self.input())
+        self.input().text(body::created_table_pointer(self.operation()?)?)
     }
 
     /// The table that it restores or imports.

@@ -10,10 +10,10 @@
 use std::collections::BTreeSet;
 
 use lookback_case_format::case::{Case, load};
-use lookback_findings::margins::WINDOW_WAITS_S;
-use lookback_protocol::wire::Operation::{
+use lookback_client::Operation::{
     DeleteTable, ExportTableToPointInTime, RestoreTableToPointInTime, UpdateContinuousBackups,
 };
+use lookback_findings::margins::WINDOW_WAITS_S;
 use lookback_runner::run::Verdict;
 use serde_json::json;
 

@@ -6,13 +6,13 @@
 
 use std::collections::BTreeSet;
 
-use lookback_command::counted;
-use lookback_findings::margins::DAY_S;
-use lookback_protocol::wire::Operation::{
+use lookback_client::Operation::{
     self, BatchWriteItem, CreateBackup, DeleteBackup, DeleteItem, DeleteTable, ExportTableToPointInTime,
     RestoreTableFromBackup, RestoreTableToPointInTime, TagResource, TransactWriteItems, UpdateContinuousBackups,
     UpdateItem, UpdateTable, UpdateTimeToLive,
 };
+use lookback_command::counted;
+use lookback_findings::margins::DAY_S;
 
 use super::request::Trigger;
 use crate::json::Json;

@@ -6,10 +6,10 @@
 //! A *recovery* is a restore, an export or an import. A failure *needs* whatever the shrinker has tried to remove, and
 //! could not.
 
+use lookback_client::Operation::{DescribeExport, GetItem, ListBackups, UpdateTimeToLive};
 use lookback_findings::finding::{Got, Insight, Mismatch, RecoveryPath, Tier, Wanted};
 use lookback_findings::story;
 use lookback_findings::words;
-use lookback_protocol::wire::Operation::{DescribeExport, GetItem, ListBackups, UpdateTimeToLive};
 
 use crate::json::Json;
 use crate::reproduction::Reproduction;
@@ -60,7 +60,7 @@ impl Reproduction {
     fn failed_job(&self) -> Option<String> {
         // The title names the code in a part of its own. See `Reproduction::error`.
         let _code = self.failure_code()?;
-        if self.known_operation() == Some(DescribeExport) {
+        if self.operation() == DescribeExport {
             return Some("an export ends as FAILED".to_owned());
         }
         Some(format!("an import{} ends as FAILED", self.files_suffix()))
@@ -109,7 +109,7 @@ impl Reproduction {
     /// A ListBackups that should have listed something.
     fn empty_list_of_backups(&self) -> Option<String> {
         let is_empty_list = matches!(&self.finding().got, Got::Value(got) if got.json == "[]");
-        if is_empty_list && self.known_operation() == Some(ListBackups) {
+        if is_empty_list && self.operation() == ListBackups {
             let is_system = self.check().input().is("BackupType", "SYSTEM");
             let kind = if is_system { "SYSTEM backup" } else { "backup" };
             return Some(format!("ListBackups lists no {kind}"));
@@ -234,7 +234,7 @@ impl Reproduction {
         };
         let attribute = pointer.trim_start_matches("/Item/");
         let is_whole_item = pointer == "/Item" || self.sequence.key_type(attribute).is_some();
-        is_whole_item && finding.wanted == Wanted::Absent && self.known_operation() == Some(GetItem)
+        is_whole_item && finding.wanted == Wanted::Absent && self.operation() == GetItem
     }
 
     /// How the items in the response to a single call are wrong, as the rest of a sentence.

@@ -6,9 +6,9 @@
 //! unusual feature that remains is needed. Apart from faults, triggers are therefore named only for minimal cases.
 
 use lookback_case_format::case::fault::Fault;
+use lookback_client::Operation::{self, BatchWriteItem, CreateBackup, DeleteBackup, PutItem, UpdateTable};
 use lookback_findings::finding::Harm;
 use lookback_findings::margins::TRANSACTION_TOKEN_S;
-use lookback_protocol::wire::Operation::{self, BatchWriteItem, CreateBackup, DeleteBackup, PutItem, UpdateTable};
 
 use super::request::Trigger;
 use crate::json::Json;
@@ -124,10 +124,10 @@ impl Reproduction {
 
     /// The last of the [`UNRELATED_CALLS`] in the setup, unless the failing step is of the same operation.
     fn needed_unrelated_call(&self) -> Option<String> {
-        let failing = self.known_operation();
-        let mut earlier = self.sequence.setup().iter().filter_map(Step::known_operation);
-        let operation = earlier.rfind(|it| UNRELATED_CALLS.contains(it) && Some(*it) != failing)?;
-        Some(format!("after {}", operation.name()))
+        let failing = self.operation();
+        let mut earlier = self.sequence.setup().iter().filter_map(|step| step.operation());
+        let operation = earlier.rfind(|it| UNRELATED_CALLS.contains(it) && *it != failing)?;
+        Some(format!("after {operation}"))
     }
 
     /// Whether its items are wrong only because a transaction is sent again while its token is valid.
@@ -142,7 +142,7 @@ impl Reproduction {
 
     /// If the recovered items are wrong, the operation of the first write to the source table after the backup or the
     /// recovered time.
-    pub(super) fn later_write(&self) -> Option<&str> {
+    pub(super) fn later_write(&self) -> Option<Operation> {
         let check = self.check();
         let has_wrong_recovered_items = self.finding().recovery_path().is_some()
             && self.failure.mismatch().is_some()

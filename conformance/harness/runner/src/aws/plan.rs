@@ -88,9 +88,10 @@ async fn sample_of(traffic: &Traffic) -> (Estimate, u64) {
     let sample = Estimate::default();
     let model = metered_model(&sample);
     let send = async |wire_request: &lookback_protocol::wire::Request| {
-        let mut request =
-            Request { body: Vec::new(), ..Request::of(wire_request.operation().name(), &serde_json::Value::Null) };
-        wire_request.to_json(&mut request.body);
+        let mut body = Vec::new();
+        wire_request.to_json(&mut body);
+        let request =
+            Request { body: body.into(), ..Request::of(wire_request.operation().name(), &serde_json::Value::Null) };
         drop(model.call(&request).await);
     };
     for table in traffic.tables() {

@@ -11,6 +11,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
 use lookback_case_format::case::Case;
+use lookback_client::Operation;
+use lookback_client::Operation::{Query, Scan};
 use lookback_client::shortened;
 use lookback_in_process::model::Model;
 use lookback_judge::journal::wire::{Received, RecordedRequest};
@@ -100,15 +102,15 @@ async fn events_on_model(case: &Case, recorded: &[RecordedEvent]) -> Vec<Recorde
 }
 
 /// The last DynamoDB exchange of each step and operation.
-fn last_answers(events: &[RecordedEvent]) -> BTreeMap<(&str, &str), (&RecordedRequest, &Received)> {
+fn last_answers(events: &[RecordedEvent]) -> BTreeMap<(&str, Operation), (&RecordedRequest, &Received)> {
     let (mut answers, mut step) = (BTreeMap::new(), "");
     for event in last_attempt_events(events) {
         match event {
             RecordedEvent::Step(name) => step = name,
             RecordedEvent::Exchange { request, answer: Ok(answer) }
-                if !request.operation.starts_with("s3:") && step != CONTROL_STEP =>
+                if !request.operation.is_of_s3() && step != CONTROL_STEP =>
             {
-                answers.insert((step, request.operation.as_str()), (request, answer));
+                answers.insert((step, request.operation), (request, answer));
             }
             _ => {}
         }
@@ -183,8 +185,8 @@ fn differences(request: &RecordedRequest, service: &Received, model: &Received) 
     // Listings include other cases' resources, and pages may end anywhere.
     let body = String::from_utf8_lossy(request.body.bytes());
     let is_partial = ["ExclusiveStartKey", "Segment", "Limit"].iter().any(|it| body.contains(it));
-    let is_paged = matches!(request.operation.as_str(), "Scan" | "Query");
-    let is_page = request.operation.starts_with("List") || (is_paged && is_partial);
+    let is_paged = matches!(request.operation, Scan | Query);
+    let is_page = request.operation.is_listing() || (is_paged && is_partial);
     if (service.status == 200 && is_page) || is_large(service) || is_large(model) {
         return Vec::new();
     }

@@ -55,7 +55,7 @@ impl ScriptedTarget {
 
     /// The names of the operations that were called, in order.
     fn operations(&self) -> Vec<String> {
-        self.requests.lock().unwrap().iter().map(|request| request.operation.clone()).collect()
+        self.requests.lock().unwrap().iter().map(|request| request.operation.to_string()).collect()
     }
 }
 

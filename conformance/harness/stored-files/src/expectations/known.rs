@@ -86,7 +86,7 @@ impl KnownDifferences {
             }
             // The same field may differ in several elements of an array. The length of a listing is not the case's to
             // decide.
-            let is_call = matches!(&finding.step.kind, StepKind::Call(it) | StepKind::Pages(it) if !is_listing(it));
+            let is_call = matches!(&finding.step.kind, StepKind::Call(it) | StepKind::Pages(it) if !is_listing(*it));
             let field = finding.pointer().filter(|it| !it.is_empty());
             let is_further_element = is_call && field.is_some_and(|it| seen.insert((finding.step.name(), it)));
             for entry in KnownFinding::all_of(finding) {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use lookback_case_format::case::Case;
 use lookback_case_format::program::GENERATED;
+use lookback_client::Operation::ListBackups;
 
 use crate::expectations::ran::Age;
 use crate::expectations::{Expectations, OWN};
@@ -54,7 +55,7 @@ fn age_of(file: &Expectations, case: &Case) -> Age {
 
 fn uses_listed_backup(case: &Case) -> bool {
     let mut calls = case.program().calls();
-    calls.any(|it| it.call == "ListBackups" && !it.bind.is_empty())
+    calls.any(|it| it.call == ListBackups && !it.bind.is_empty())
 }
 
 impl Expectations {

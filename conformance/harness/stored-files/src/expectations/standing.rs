@@ -2,7 +2,8 @@
 
 use lookback_case_format::knowledge::{Strictness, Weight};
 use lookback_case_format::program::GENERATED;
-use lookback_client::access::Access;
+use lookback_client::Access;
+use lookback_client::Operation;
 use lookback_findings::finding::Tier;
 use lookback_findings::verdict::reason::ReasonKind;
 use lookback_findings::verdict::{CaseResult, Verdict};
@@ -40,7 +41,7 @@ pub struct Rules {
 
 fn lacks_partiql(run: &CaseResult) -> bool {
     let kind = run.reason.as_ref().map(|it| it.kind);
-    matches!(kind, Some(ReasonKind::Refused(operation)) if Access::of(operation) == Access::Statement)
+    matches!(kind, Some(ReasonKind::Refused(operation)) if Operation::from(operation).access() == Access::Statement)
 }
 
 impl Rules {

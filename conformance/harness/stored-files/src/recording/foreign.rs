@@ -108,7 +108,7 @@ fn edit(body: &mut RecordedBody, change: impl FnOnce(&mut Value)) {
 /// Hides the foreign names in the events of a case. Those of the run begin with `prefix`.
 pub(super) fn hide(events: &mut [RecordedEvent], prefix: &str) {
     let mut listings = Vec::from_iter(events.iter_mut().filter_map(|it| match it {
-        RecordedEvent::Exchange { request, answer } if request.operation.starts_with("List") => Some((request, answer)),
+        RecordedEvent::Exchange { request, answer } if request.operation.is_listing() => Some((request, answer)),
         _ => None,
     }));
     let mut placeholders = Placeholders { prefix, names: BTreeMap::new(), tokens: BTreeMap::new() };

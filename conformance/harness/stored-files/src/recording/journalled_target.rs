@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use lookback_client::Operation;
 use lookback_client::s3::{Buckets, FetchedObject, ListedObject, S3Error};
 use lookback_client::wrapper::{S3Action, S3Reply, S3Request};
 use lookback_client::{Caller, Description, RawAnswer, Request, Target, Unreachable};
@@ -41,7 +42,7 @@ impl JournalledTarget<'_> {
         let answer = live.await;
         self.journal.note(Fact::Call(SentCall {
             sender: Sender::Other,
-            operation: request.operation.clone(),
+            operation: request.operation,
             is_ok: answer.as_ref().is_ok_and(|it| it.status == 200),
             wire: Some(Box::new((request, answer.clone()))),
         }));
@@ -146,7 +147,7 @@ impl lookback_client::wrapper::Wrapper for JournalledTarget<'_> {
             }),
         };
         let sent = RecordedRequest {
-            operation: format!("s3:{operation}"),
+            operation: Operation::from(&format!("s3:{operation}")),
             caller: Caller::Own,
             address: format!("{}/{}", request.bucket, request.key),
             body: match &request.action {

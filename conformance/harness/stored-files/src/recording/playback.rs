@@ -71,5 +71,5 @@ fn is_same(old: &RecordedRequest, new: &RecordedRequest) -> bool {
             }
             _ => false,
         };
-    has_same_body && (&old.operation, old.caller, &old.address) == (&new.operation, new.caller, &new.address)
+    has_same_body && (old.operation, old.caller, &old.address) == (new.operation, new.caller, &new.address)
 }

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
+use lookback_client::Operation;
 use lookback_client::adapt_headers;
 use lookback_findings::json::Json;
 use lookback_formats::Md5;
@@ -197,7 +198,7 @@ impl Redactor {
         } else {
             self.mask_accounts(old)
         };
-        if request.operation == "s3:GetObject" {
+        if request.operation == Operation::Other("s3:GetObject") {
             new = checksums.iter().fold(new, |text, (old, new)| text.replace(&old.to_base64(), &new.to_base64()));
             let (old, new) = (Md5::of(old), Md5::of(&new));
             for (_, etag) in &mut answer.headers {

@@ -84,7 +84,7 @@ impl CreatedResources {
     /// Adds the table that a request creates if it takes effect. The caller must know that no other table has that
     /// name.
     pub(crate) fn note_sent(&mut self, request: &Request) {
-        if lookback_client::ledger::created_table_pointer(&request.operation).is_some() {
+        if request.operation.creates_table() {
             let success = RawAnswer { status: 200, ..RawAnswer::default() };
             let mut ledger = self.added_to(Ledger::default());
             ledger.note(request, Some(&Answer::new(success)));

@@ -15,7 +15,6 @@ use lookback_client::ledger::Ledger;
 use lookback_findings::finding::{Findings, Verdict};
 use lookback_findings::sync::lock;
 use lookback_findings::verdict::{CaseResult, Throttles};
-use lookback_judge::transcript::requests::is_read;
 
 use super::error::ResumeError;
 use super::file::StateFile;
@@ -172,7 +171,7 @@ impl ResumeStore {
     /// # Errors
     /// The file cannot be written; the request must not be sent.
     pub fn record_request(&self, id: &str, prefix: &str, request: &Request) -> Result<(), String> {
-        if is_read(&request.operation) {
+        if request.operation.is_read() {
             return Ok(());
         }
         self.update_entry(id, |entry| {

@@ -4,7 +4,7 @@
 //! A mutant cannot reach into the model's history. So it sends each call to a second table as well, which stands for
 //! the history, and takes restores and exports from there. The slip is in what that table is told.
 
-use lookback_traffic::story::without_statements;
+use lookback_traffic::statements::without_statements;
 
 use crate::mutant::{Layer, MutantBuilder, ThreadSafe};
 use crate::prelude::*;

@@ -125,7 +125,7 @@ async fn a_restored_index_may_be_filled_long_after_its_table_is_active() {
         let restores = ["RestoreTableFromBackup", "RestoreTableToPointInTime"];
         let has_index = case.source.to_string().to_lowercase().contains("index");
         let is_short = !case.id.starts_with("data-") || case.id == GENERATED_CASE;
-        has_index && is_short && restores.iter().any(|it| program.has_call(it))
+        has_index && is_short && restores.iter().any(|it| program.has_call((*it).into()))
     });
     let (mut accused, mut passed_count) = (Vec::new(), 0);
     for (position, case) in cases.enumerate() {

@@ -53,7 +53,7 @@ async fn accused_with(choices: Choices, behaviour: Behaviour) -> Vec<String> {
     let plan = ItemSettings { seed: 7, steps: 1_500, jobs: 1, keeps_going: true, programs: Programs::default() };
     let campaign = explore(&pair, &plan, &CampaignControl::default()).await;
     let causes = campaign.causes.into_keys();
-    let mut accused = BTreeSet::from_iter(causes.map(|(_, cause)| cause.operation));
+    let mut accused = BTreeSet::from_iter(causes.map(|(_, cause)| cause.operation.to_string()));
     if campaign.indeterminate > 0 || campaign.timed_out.is_some() {
         accused.insert("not compared".to_owned());
     }

@@ -1,5 +1,6 @@
 //! A ListBackups that is two seconds late fails no case, except the one that asks for that.
 
+use lookback_client::Operation;
 use lookback_in_process::model::Model;
 use lookback_protocol::time::SECOND_US;
 use lookback_reference::{Answer, Buckets, Service, Settings};
@@ -74,7 +75,7 @@ async fn only_the_case_about_the_lag_sees_a_late_listing() {
     let mut changed = Vec::new();
     for case in &corpus().cases {
         let is_long = case.id.starts_with("data-") || case.id.contains("history");
-        if is_long || !case.program().has_call("ListBackups") {
+        if is_long || !case.program().has_call(Operation::ListBackups) {
             continue;
         }
         let result = judge_case(&service(), case, 0, &Options::new()).await.unwrap();

@@ -52,7 +52,7 @@ struct Call {
 
 impl Call {
     fn is(&self, operation: &str) -> bool {
-        self.request.operation == operation
+        self.request.operation == operation.into()
     }
 
     /// Identifies a table, given by its name or its ARN, among those of all callers.
@@ -123,7 +123,7 @@ impl Memory {
 
     fn take_in(&mut self, call: &Call, reply: &mut Reply) {
         if reply.status == 200 {
-            let key = (call.request.operation.clone(), call.table());
+            let key = (call.request.operation.to_string(), call.table());
             self.accepted_s.insert(key, call.now_s);
         }
         if let Some(table) = reply.table() {
@@ -173,7 +173,7 @@ impl Hooks for AsRecorded {
             });
         }
         if call.input != input {
-            call.request.body = call.input.to_string().into_bytes();
+            call.request.body = call.input.to_string().into();
         }
         if call.is("TransactWriteItems") {
             // The model in this process answers at once, so no other call could meet the transaction.

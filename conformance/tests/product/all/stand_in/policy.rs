@@ -142,9 +142,9 @@ fn the_policy_allows_exactly_the_dynamodb_actions_that_the_test_cases_use() {
     fn step_actions(step: &Action) -> Vec<String> {
         match step {
             // An operation name that starts with `$` is a variable, and is skipped.
-            Action::Call(step) if !step.call.starts_with('$') => actions(&step.call),
+            Action::Call(step) if !step.call.name().starts_with('$') => actions(step.call.name()),
             // A paginated call, whose `pages` names the operation.
-            Action::Pages(step) => actions(&step.pages),
+            Action::Pages(step) => actions(step.pages.name()),
             Action::Each(each) => each.steps.iter().flat_map(step_actions).collect(),
             _ => Vec::new(),
         }

@@ -38,7 +38,7 @@ impl Hooks for Defects {
         let mut answer = inner.call(request).await?;
         if let Ok(mut body) = serde_json::from_slice::<Value>(&answer.body) {
             for defect in &self.0 {
-                defect(&request.operation, &mut body);
+                defect(request.operation.name(), &mut body);
             }
             if body["__type"] == "x#InternalServerError" {
                 answer.status = 500;

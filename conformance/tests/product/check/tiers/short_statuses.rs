@@ -30,8 +30,8 @@ impl Hooks for Hasty {
             inner.wait(Duration::from_secs(30)).await?;
         }
         let mut answer = inner.call(request).await?;
-        let is_read = ["Describe", "List"].iter().any(|it| request.operation.starts_with(it));
-        let starts_status = answer.status == 200 && request.operation.contains("Table") && !is_read;
+        let is_read = ["Describe", "List"].iter().any(|it| request.operation.name().starts_with(it));
+        let starts_status = answer.status == 200 && request.operation.name().contains("Table") && !is_read;
         *self.requests_left.lock().unwrap() = match starts_status {
             true => Some(self.rng.lock().unwrap().u8(..6)),
             false => left.and_then(|it| it.checked_sub(1)),

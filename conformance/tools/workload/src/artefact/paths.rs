@@ -121,11 +121,11 @@ impl Driver {
                 let lacks = lock(&self.notes).lacks.clone();
                 // The error of an export may be about its second format.
                 let refused = lacks.iter().filter(|it| !declared.contains(&it.as_str()));
-                let is_refused = refused.map(|it| subject.without(it)).any(|it| !it.is_missing());
+                let is_refused = refused.map(|it| subject.without(it.into())).any(|it| !it.is_missing());
                 match declared.contains(&name.as_str()) || declared.contains(&subject.feature) {
                     _ if is_refused => Coverage::NotOffered,
                     true => Coverage::left_out(LACKS),
-                    false => subject.without(name),
+                    false => subject.without(name.into()),
                 }
             }
             _ => return None,

@@ -99,7 +99,7 @@ impl Instance {
 
     /// Restarts the service if this request relies on something that it may so far hold only in memory.
     pub(super) async fn restart_before(&self, request: &Request) -> Result<(), Unreachable> {
-        let operation = request.operation.as_str();
+        let operation = request.operation.name();
         let _alone = match self.is_restart_due(operation) {
             true => Some(self.calls.write().await),
             false => None,

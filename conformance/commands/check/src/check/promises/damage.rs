@@ -5,8 +5,8 @@
 //! A wrong description or a wrong error is none, and neither is what the live table had wrong before.
 
 use lookback_case_format::case::Case;
-use lookback_case_format::case::operations::Access;
 use lookback_case_format::recovery_paths;
+use lookback_client::Operation::ListBackups;
 use lookback_findings::finding::{Blamed, Finding, Findings, Kind, RecoveryPath, Tier, Wanted};
 use lookback_runner::run::CaseResult;
 
@@ -40,7 +40,7 @@ pub fn of<'r>(case: &Case, result: &'r CaseResult) -> Vec<(RecoveryPath, &'r Fin
 /// Whether a request that changes something was wrongly accepted or rejected.
 fn is_misstep(finding: &Finding) -> bool {
     let has_wrong_outcome = finding.is_wrong_rejection() || finding.is_wrong_acceptance();
-    has_wrong_outcome && !Access::of(finding.operation()).is_read()
+    has_wrong_outcome && !finding.operation().is_read()
 }
 
 fn damaged_path(case: &Case, finding: &Finding) -> Option<RecoveryPath> {
@@ -52,7 +52,7 @@ fn damaged_path(case: &Case, finding: &Finding) -> Option<RecoveryPath> {
         Blamed::Step => {
             let step = case.steps.get(finding.step.index?)?;
             let path = recovery_paths::served_by(case, step)?;
-            let is_of_listing = finding.operation() == "ListBackups" && finding.pointer().is_some();
+            let is_of_listing = finding.operation() == ListBackups && finding.pointer().is_some();
             let has_failed_job = finding.got.string().is_some_and(|it| it == "FAILED");
             let is_of_data = finding.tier() == Some(Tier::Data);
             // The other paths promise a window, whereas no promise is about a backup that its owner has deleted.

@@ -4,6 +4,9 @@
 
 use lookback_case_format::case::{CallStep, Case};
 use lookback_case_format::program::{Action, flattened};
+use lookback_client::Operation::{
+    BatchWriteItem, CreateBackup, DeleteItem, PutItem, RestoreTableFromBackup, TransactWriteItems, UpdateItem,
+};
 use lookback_findings::finding::RecoveryPath;
 
 /// What none of the cases that found right data has done, if anything.
@@ -31,13 +34,13 @@ fn is_call(step: &Action, is_wanted: impl Fn(&CallStep) -> bool) -> bool {
 }
 
 fn changes_items(step: &Action) -> bool {
-    let writes = ["PutItem", "UpdateItem", "DeleteItem", "BatchWriteItem", "TransactWriteItems"];
-    matches!(step, Action::Round(_)) || is_call(step, |it| writes.contains(&it.call.as_str()))
+    let writes = [PutItem, UpdateItem, DeleteItem, BatchWriteItem, TransactWriteItems];
+    matches!(step, Action::Round(_)) || is_call(step, |it| writes.contains(&it.call))
 }
 
 fn restores_after_a_change(case: &Case) -> bool {
-    let backs_up = |step: &Action| is_call(step, |it| it.call == "CreateBackup");
-    let restores = |step: &Action| is_call(step, |it| it.call == "RestoreTableFromBackup");
+    let backs_up = |step: &Action| is_call(step, |it| it.call == CreateBackup);
+    let restores = |step: &Action| is_call(step, |it| it.call == RestoreTableFromBackup);
     has_in_order(case, [&backs_up, &changes_items, &restores])
 }
 

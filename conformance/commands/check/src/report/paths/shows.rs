@@ -3,6 +3,7 @@
 use lookback_case_format::case::Case;
 use lookback_case_format::corpus::Corpus;
 use lookback_case_format::recovery_paths;
+use lookback_client::Operation::{CreateTable, UpdateTable, UpdateTimeToLive};
 use lookback_findings::finding::{Blamed, Kind, RecoveryPath, StepId, StepKind, Tier, Verdict};
 use lookback_findings::verdict::reason::ReasonKind;
 use lookback_judge::blame::strength::CaseEvidence;
@@ -74,7 +75,7 @@ fn entries(ending: &CaseEnding) -> Option<Vec<&KnownFinding>> {
 /// Whether a step writes or reads items, or sets up a table.
 fn is_of_table(step: &StepId) -> bool {
     match &step.kind {
-        StepKind::Call(operation) => ["Item", "Execute", "Scan", "Query"].iter().any(|it| operation.contains(it)),
+        StepKind::Call(operation) => operation.is_about_items() || operation.writes_items(),
         kind => matches!(kind, StepKind::GeneratedWrites | StepKind::Preparation),
     }
 }
@@ -97,7 +98,7 @@ pub(super) fn live_defect(
     if writes_to_a_copy || !(is_own || entry.blamed.is_live_table()) {
         return None;
     }
-    let has_stopped_case = matches!(entry.step.operation(), "CreateTable" | "UpdateTable" | "UpdateTimeToLive")
+    let has_stopped_case = matches!(entry.step.operation(), CreateTable | UpdateTable | UpdateTimeToLive)
         && (entries.iter()).any(|it| it.tier.is_none() && it.blamed.is_live_table());
     let is_rejection = entry.blamed.is_live_table()
         || entry.step.kind == StepKind::Preparation
@@ -191,7 +192,8 @@ mod tests {
         let corpus = lookback_case_format::corpus::shared().unwrap();
         let case = corpus.cases.iter().find(|it| it.id == "data-pitr/story-short");
         let operation = "RestoreTableToPointInTime";
-        let step = StepId { kind: StepKind::Crash(operation.to_owned()), ..StepId::of_any_call("crash", operation) };
+        let step =
+            StepId { kind: StepKind::Crash(operation.to_owned()), ..StepId::of_any_call("crash", operation.into()) };
         let crash = Finding::new(Place::Status, Wanted::words("a response"), Got::NoResponse { has_crashed: true });
         let findings = lookback_findings::finding::Findings(vec![crash]).in_step(&step);
         let mut run = CaseResult::new("", Verdict::Fail, None);

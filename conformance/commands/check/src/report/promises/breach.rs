@@ -9,6 +9,11 @@
 //!   table exists says nothing about the deletion of that table.
 
 use lookback_case_format::case::Case;
+use lookback_client::Operation::{
+    self, CreateBackup, DeleteBackup, DescribeBackup, DescribeContinuousBackups, DescribeExport, DescribeImport,
+    ExportTableToPointInTime, ImportTable, ListBackups, RestoreTableFromBackup, RestoreTableToPointInTime,
+    UpdateContinuousBackups,
+};
 use lookback_findings::finding::{Blamed, Finding, Insight, Kind, Place, RecoveryPath, StepId, StepKind, Tier, Wanted};
 use lookback_findings::words;
 
@@ -72,28 +77,28 @@ fn is_own(promise: &Promise, case: &Case, finding: &Finding) -> bool {
 pub fn is_of_restore_limit(finding: &Finding) -> bool {
     let error = finding.got.reply().and_then(|it| it.error.as_deref());
     error == Some("LimitExceededException")
-        && matches!(finding.operation(), "RestoreTableFromBackup" | "RestoreTableToPointInTime")
+        && matches!(finding.operation(), RestoreTableFromBackup | RestoreTableToPointInTime)
 }
 
 /// The operations of a path, or else those that have a rate limit.
-pub fn operations(path: Option<RecoveryPath>) -> &'static [&'static str] {
+pub fn operations(path: Option<RecoveryPath>) -> &'static [Operation] {
     match path {
         Some(RecoveryPath::Backup) => {
-            &["CreateBackup", "DescribeBackup", "ListBackups", "DeleteBackup", "RestoreTableFromBackup"]
+            &[CreateBackup, DescribeBackup, ListBackups, DeleteBackup, RestoreTableFromBackup]
         }
-        Some(RecoveryPath::SystemBackup) => &["DescribeBackup", "ListBackups", "RestoreTableFromBackup"],
-        Some(RecoveryPath::PointInTime) => &["UpdateContinuousBackups", "RestoreTableToPointInTime"],
+        Some(RecoveryPath::SystemBackup) => &[DescribeBackup, ListBackups, RestoreTableFromBackup],
+        Some(RecoveryPath::PointInTime) => &[UpdateContinuousBackups, RestoreTableToPointInTime],
         Some(RecoveryPath::Export | RecoveryPath::Incremental) => {
-            &["ExportTableToPointInTime", "DescribeExport", "export"]
+            &[ExportTableToPointInTime, DescribeExport, Operation::Other("export")]
         }
-        Some(RecoveryPath::Import) => &["ImportTable", "DescribeImport"],
+        Some(RecoveryPath::Import) => &[ImportTable, DescribeImport],
         None => &[
-            "CreateBackup",
-            "DescribeBackup",
-            "ListBackups",
-            "DeleteBackup",
-            "RestoreTableFromBackup",
-            "DescribeContinuousBackups",
+            CreateBackup,
+            DescribeBackup,
+            ListBackups,
+            DeleteBackup,
+            RestoreTableFromBackup,
+            DescribeContinuousBackups,
         ],
     }
 }
@@ -175,8 +180,8 @@ pub fn throttle(finding: &Finding) -> String {
     throttled_too_early(operation)
 }
 
-pub fn throttled_too_early(operation: &str) -> String {
-    match lookback_client::pace::per_second(operation) {
+pub fn throttled_too_early(operation: Operation) -> String {
+    match lookback_client::pace::per_second(operation.name()) {
         Some(rate) => format!("{operation} is throttled below {rate} calls a second"),
         None => format!("{operation} is throttled below its limit"),
     }

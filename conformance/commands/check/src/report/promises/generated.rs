@@ -13,6 +13,7 @@ use lookback_case_format::case::Case;
 use lookback_case_format::corpus::Corpus;
 use lookback_case_format::program::GENERATED;
 use lookback_case_format::recovery_paths;
+use lookback_client::Operation::DeleteTable;
 use lookback_findings::finding::{Blamed, Finding, RecoveryPath, Verdict};
 use lookback_findings::story;
 use lookback_findings::words;
@@ -121,7 +122,7 @@ fn is_breach_of(
     if let Some(needs_deletion) = shrunk.and_then(Shrunk::needs_deletion) {
         return needs_deletion == is_about_survival;
     }
-    let follows_deletion = story::events(finding).iter().any(|it| it.operation == "DeleteTable");
+    let follows_deletion = story::events(finding).iter().any(|it| it.operation == DeleteTable.name());
     let is_known = known.is_some_and(|it| breach::are_alike(it, finding));
     follows_deletion == is_about_survival && !is_known
 }

@@ -24,14 +24,14 @@ pub fn demand_limits(rows: &mut [PromiseRow], report: &Report) {
 /// Adds to the row of the rate limits what the throttles of all cases have shown.
 pub fn add_throttles(rows: &mut [PromiseRow], throttles: &Throttles) {
     let operations = breach::operations(None).iter();
-    let too_early = operations.copied().find(|it| throttles.below_limit.contains(*it));
+    let too_early = operations.copied().find(|it| throttles.below_limit.contains(it.name()));
     let mut rows = rows.iter_mut().zip(Promise::all());
     let Some((row, _)) = rows.find(|(_, promise)| promise.path.is_none()) else {
         return;
     };
     let (answer, reason) = match (row.answer, too_early) {
         (Answer::Broken, _) => return,
-        (_, Some(operation)) => (Answer::Broken, breach::throttled_too_early(operation)),
+        (_, Some(operation)) => (Answer::Broken, breach::throttled_too_early(operation.into())),
         // After such a throttle, no rates are drawn.
         (answer, None) if throttles.may_be_of_others && (answer == Answer::Kept || row.is_partly_kept) => {
             let reason = "calls were throttled, but other clients may share the limits";

@@ -3,6 +3,7 @@
 use lookback_case_format::case::Case;
 use lookback_case_format::corpus::Corpus;
 use lookback_client::Need;
+use lookback_client::Operation::{CreateTable, UpdateContinuousBackups, UpdateTable};
 use lookback_findings::finding::{Finding, StepKind, Tier, Verdict, Wanted};
 use lookback_findings::verdict::reason::{Prerequisite, Reason, ReasonKind};
 use lookback_findings::words;
@@ -98,7 +99,7 @@ fn is_about_items(finding: &&Finding) -> bool {
 
 /// Whether a case has only failed to give a table the settings that it is about.
 fn lacks_setting(findings: &[&Finding]) -> bool {
-    let operations = ["CreateTable", "UpdateTable", "UpdateContinuousBackups"];
+    let operations = [CreateTable, UpdateTable, UpdateContinuousBackups];
     let is_rejected = |it: &&Finding| match it.step.kind {
         StepKind::Preparation => matches!(it.wanted, Wanted::Success(_)),
         _ => it.is_wrong_rejection() && operations.contains(&it.operation()),

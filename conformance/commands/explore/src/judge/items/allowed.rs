@@ -12,9 +12,9 @@
 use std::time::Duration;
 
 use lookback_case_format::knowledge::{self, Proviso, States};
+use lookback_client::Operation;
 use lookback_client::wait::grace::Awaited;
 use lookback_findings::json::Json;
-use lookback_protocol::wire::Operation;
 use lookback_traffic::program::{ProgramStep, Reading};
 use serde_json::{Value, json};
 
@@ -33,7 +33,7 @@ impl Lockstep<'_> {
     /// Sends a step to both services. Of the outcomes that are allowed, the one that is nearest to the target's is
     /// expected.
     pub async fn call_within_doubts(self, step: &ProgramStep) -> Responses {
-        let is_update = operation_of(step) == Some(Operation::UpdateTable);
+        let is_update = operation_of(step) == Operation::UpdateTable;
         let mut before = Value::Null;
         if is_update {
             before = self.description_by_reference(step).await;
@@ -59,7 +59,7 @@ impl Lockstep<'_> {
     /// The table that a step names. Null if there is none.
     async fn description_by_reference(self, step: &ProgramStep) -> Value {
         let input = json!({ "TableName": input_of(step).at("TableName") });
-        let describe = immediate_step(Operation::DescribeTable.name(), input);
+        let describe = immediate_step(Operation::DescribeTable, input);
         let mut response = body(&self.reference.call(&describe).await);
         response.unset("Table").unwrap_or_default()
     }
@@ -78,7 +78,7 @@ impl Lockstep<'_> {
                 return patience.succeed();
             }
         }
-        if operation_of(step) == Some(Operation::CreateTable) && self.is_account_full().await {
+        if operation_of(step) == Operation::CreateTable && self.is_account_full().await {
             let why = format!("the account has {TABLE_QUOTA} tables, and gets no further one");
             self.target.note_time_out(why);
         }
@@ -87,8 +87,7 @@ impl Lockstep<'_> {
     async fn is_account_full(self) -> bool {
         let (mut input, mut count) = (json!({}), 0);
         while count < TABLE_QUOTA {
-            let listing =
-                ProgramStep { reading: Reading::Outcome, ..immediate_step(Operation::ListTables.name(), input) };
+            let listing = ProgramStep { reading: Reading::Outcome, ..immediate_step(Operation::ListTables, input) };
             let page = body(&self.target.call(&listing).await);
             let names = page.list("TableNames");
             count += names.len();
@@ -106,7 +105,7 @@ impl Lockstep<'_> {
         let without = |members: &[&str]| {
             let mut rest = input.clone();
             members.iter().for_each(|it| drop(rest.unset(it)));
-            immediate_step(&step.operation, rest)
+            immediate_step(operation_of(step), rest)
         };
         let has_projection = input.has("ProjectionExpression") || input.has("AttributesToGet");
         let of_table = without(&["IndexName", "ExclusiveStartKey"]);
@@ -126,7 +125,7 @@ impl Lockstep<'_> {
     async fn expect_invalid_action(self, step: &ProgramStep, responses: &mut Responses) {
         let mut input = input_of(step);
         input.unset("ClientRequestToken");
-        let without_token = immediate_step(&step.operation, input);
+        let without_token = immediate_step(operation_of(step), input);
         let outcome = self.reference.call(&without_token).await;
         if is_invalid(&outcome) {
             responses.expected = outcome;
@@ -146,7 +145,7 @@ fn is_allowed(proviso: Proviso, step: &ProgramStep, responses: &Responses) -> bo
     let Some((expected, found)) = expected.zip(found) else {
         return false;
     };
-    expected != found && knowledge::is_allowed(proviso, &step.operation, expected, found)
+    expected != found && knowledge::is_allowed(proviso, operation_of(step), expected, found)
 }
 
 fn expect_nearest_state(step: &ProgramStep, responses: &mut Responses, states: States<'_>) {
@@ -154,7 +153,7 @@ fn expect_nearest_state(step: &ProgramStep, responses: &mut Responses, states: S
         && let Some(expected) = &mut answer.json
     {
         let shown = body(&responses.found);
-        knowledge::expect_nearest_state(&step.operation, expected, &shown, states);
+        knowledge::expect_nearest_state(operation_of(step), expected, &shown, states);
         // The comparison takes responses with equal bytes to be equal.
         answer.raw.body = expected.to_string().into_bytes();
     }

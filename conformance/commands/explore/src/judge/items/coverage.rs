@@ -6,9 +6,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lookback_client::Operation;
 use lookback_command::counted;
 use lookback_protocol::shape::{Kind, api};
-use lookback_protocol::wire::Operation;
 use lookback_traffic::program::{Body, ProgramStep};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -16,28 +16,28 @@ use serde_json::Value;
 use crate::run::side::CallOutcome;
 
 /// The operations that the random programs call.
-pub const OPERATIONS: [&str; 21] = [
-    "BatchGetItem",
-    "BatchWriteItem",
-    "CreateTable",
-    "DeleteItem",
-    "DeleteTable",
-    "DescribeLimits",
-    "DescribeTable",
-    "DescribeTimeToLive",
-    "GetItem",
-    "ListTables",
-    "ListTagsOfResource",
-    "PutItem",
-    "Query",
-    "Scan",
-    "TagResource",
-    "TransactGetItems",
-    "TransactWriteItems",
-    "UntagResource",
-    "UpdateItem",
-    "UpdateTable",
-    "UpdateTimeToLive",
+pub const OPERATIONS: [Operation; 21] = [
+    Operation::BatchGetItem,
+    Operation::BatchWriteItem,
+    Operation::CreateTable,
+    Operation::DeleteItem,
+    Operation::DeleteTable,
+    Operation::DescribeLimits,
+    Operation::DescribeTable,
+    Operation::DescribeTimeToLive,
+    Operation::GetItem,
+    Operation::ListTables,
+    Operation::ListTagsOfResource,
+    Operation::PutItem,
+    Operation::Query,
+    Operation::Scan,
+    Operation::TagResource,
+    Operation::TransactGetItems,
+    Operation::TransactWriteItems,
+    Operation::UntagResource,
+    Operation::UpdateItem,
+    Operation::UpdateTable,
+    Operation::UpdateTimeToLive,
 ];
 
 /// Parameters that need not be covered. Other services lack replicas, vectors, policies and these capacity settings,
@@ -125,13 +125,13 @@ impl CallCoverage {
     }
 
     /// How many different parameters of `operation` were sent.
-    pub(crate) fn parameter_count(&self, operation: &str) -> usize {
+    pub(crate) fn parameter_count(&self, operation: Operation) -> usize {
         let names = self.parameters.keys();
-        names.filter(|it| it.split('.').next() == Some(operation)).count()
+        names.filter(|it| it.split('.').next() == Some(operation.name())).count()
     }
 
     /// The types of the errors that `operation` has returned.
-    pub(crate) fn errors_of(&self, operation: &str) -> Vec<&str> {
+    pub(crate) fn errors_of(&self, operation: Operation) -> Vec<&str> {
         let prefix = format!("{operation} ");
         self.errors.keys().filter_map(|it| it.strip_prefix(&prefix)).collect()
     }
@@ -157,7 +157,7 @@ impl CallCoverage {
             gaps.push(format!("only {} of {} calls were accepted", total.accepted, total.sent));
         }
         for operation in OPERATIONS {
-            if !missing.contains(operation) {
+            if !missing.contains(operation.name()) {
                 gaps.extend(self.gaps_in_parameters(operation));
             }
         }
@@ -165,9 +165,9 @@ impl CallCoverage {
     }
 
     /// Describes each parameter of `operation` that was never sent, or never accepted.
-    fn gaps_in_parameters(&self, operation: &str) -> Vec<String> {
+    fn gaps_in_parameters(&self, operation: Operation) -> Vec<String> {
         // Programs only ever delete tables that do not exist, so no DeleteTable is accepted.
-        let must_be_accepted = operation != Operation::DeleteTable.name();
+        let must_be_accepted = operation != Operation::DeleteTable;
         let mut gaps = Vec::new();
         for name in parameters_to_cover(operation) {
             let counts = self.parameters.get(&name).copied().unwrap_or_default();
@@ -184,8 +184,8 @@ impl CallCoverage {
 
 /// The parameters of an operation that a run must cover, such as `PutItem.Item`. They come from the built-in model of
 /// DynamoDB's API. The list is empty if that model cannot be read, or lacks the operation.
-fn parameters_to_cover(operation: &str) -> Vec<String> {
-    let Some(definition) = api().ok().and_then(|api| api.operations.get(operation)) else {
+fn parameters_to_cover(operation: Operation) -> Vec<String> {
+    let Some(definition) = api().ok().and_then(|api| api.operations.get(operation.name())) else {
         return Vec::new();
     };
     let Kind::Structure(members) = &definition.input.kind else {

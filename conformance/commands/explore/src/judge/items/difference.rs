@@ -9,9 +9,10 @@
 
 use std::collections::BTreeSet;
 
+use crate::run::side::operation_of;
 use lookback_case_format::knowledge;
+use lookback_client::Operation;
 use lookback_findings::finding::Tier;
-use lookback_protocol::wire::Operation;
 use lookback_traffic::program::{Program, ProgramStep, Reading};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -52,7 +53,7 @@ pub enum DifferenceKind {
 /// A class of differences: the same operation, differing in the same way.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct ItemCause {
-    pub operation: String,
+    pub operation: Operation,
     /// The kind of difference.
     pub kind: DifferenceKind,
     /// The path in the response body at which they differ. Empty unless the kind is [`DifferenceKind::Body`].
@@ -67,7 +68,7 @@ pub struct ItemCause {
 
 impl ItemCause {
     pub(crate) fn is_of(&self, operation: Operation) -> bool {
-        self.operation == operation.name()
+        self.operation == operation
     }
 
     /// Whether the difference is in what a write has stored, and not in its response.
@@ -135,7 +136,7 @@ pub fn between(
     let kind = kind_of_difference(equivalent, expected, found);
     if kind != DifferenceKind::Body {
         return vec![ItemCause {
-            operation: step.operation.clone(),
+            operation: operation_of(step),
             kind,
             at: String::new(),
             expected: summarise_outcome(expected),
@@ -158,12 +159,12 @@ pub(super) fn between_bodies(
     let compare = |numbers: Numbers| {
         let expected = normalised(program, step, expected.clone(), numbers);
         let found = normalised(program, step, found.clone(), numbers);
-        differing_paths(&step.operation, &expected, &found)
+        differing_paths(operation_of(step), &expected, &found)
     };
     let mut causes = compare(Numbers::Canonical);
     if causes.is_empty() && !compare(Numbers::AsWritten).is_empty() {
         causes.insert(ItemCause {
-            operation: step.operation.clone(),
+            operation: operation_of(step),
             kind: DifferenceKind::Body,
             at: NUMBER_SPELLING.to_owned(),
             expected: "normalised".to_owned(),
@@ -287,7 +288,7 @@ pub(super) fn outcome_of_summary(summary: &str) -> knowledge::AnswerKind<'_> {
 
 /// The paths at which two bodies differ, with the JSON type on each side. The paths omit the names of tables and
 /// attributes and the positions of items, so wrong strings in two items both become `/Items/../S`, and count once.
-fn differing_paths(operation: &str, expected: &Value, found: &Value) -> BTreeSet<ItemCause> {
+fn differing_paths(operation: Operation, expected: &Value, found: &Value) -> BTreeSet<ItemCause> {
     let places = differing_places(expected, found);
     places.iter().map(|it| it.cause(operation)).collect()
 }
@@ -303,7 +304,7 @@ mod tests {
         let expected =
             json!({ "Count": 1, "Items": [{ "a": { "S": "x" } }, { "b": { "S": "x" } }], "Table": { "Id": "1" } });
         let found = json!({ "Count": 2, "Items": [{ "a": { "S": "y" } }, { "b": { "S": "y" } }], "Table": {} });
-        let differences: Vec<String> = differing_paths("Scan", &expected, &found)
+        let differences: Vec<String> = differing_paths(Operation::Scan, &expected, &found)
             .into_iter()
             .map(|it| format!("{}: {}, {}", it.at, it.expected, it.found))
             .collect();
@@ -315,6 +316,6 @@ mod tests {
 
     #[test]
     fn json_numbers_are_compared_by_value() {
-        assert!(differing_paths("Scan", &json!({ "n": [1, 2.0] }), &json!({ "n": [1.0, 2] })).is_empty());
+        assert!(differing_paths(Operation::Scan, &json!({ "n": [1, 2.0] }), &json!({ "n": [1.0, 2] })).is_empty());
     }
 }

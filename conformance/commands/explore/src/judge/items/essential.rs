@@ -2,10 +2,9 @@
 //!
 //! `Exploration::not_compared` uses this to make a run inconclusive if one of them is missing or mostly fails.
 
-use lookback_protocol::wire::Operation;
-
 use super::difference::DifferenceKind;
 use super::results::ItemReport;
+use lookback_client::Operation;
 
 /// The operations needed to compare stored items.
 const ESSENTIAL_OPERATIONS: [Operation; 4] =

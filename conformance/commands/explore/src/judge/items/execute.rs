@@ -15,6 +15,8 @@
 
 use std::collections::BTreeSet;
 
+use crate::run::side::operation_of;
+use lookback_client::Operation::CreateTable;
 use lookback_client::Unreachable;
 use lookback_client::retry::is_limited_per_minute;
 use lookback_judge::baseline::{CheckId, CheckResults};
@@ -222,7 +224,7 @@ impl Comparison<'_> {
         let Responses { expected, found } = self.call(current).await;
         let count_before_call = self.result.differences.len();
         // Neither a read whose wait has been too short is judged, nor a table that a full account has no room for.
-        let is_refused_table = step.operation == "CreateTable" && !found.is_ok();
+        let is_refused_table = operation_of(step) == CreateTable && !found.is_ok();
         if (!is_write(step) || is_refused_table) && self.stop_if_timed_out() == Next::Stop {
             return Next::Stop;
         }
@@ -351,7 +353,7 @@ impl Comparison<'_> {
     /// Whether retries have ended with a throttle. The call is then counted as not compared.
     fn is_throttled(&mut self, exchange: AnsweredRequest<'_>) -> bool {
         let is_throttled = matches!(exchange.found, CallOutcome::Answer(answer) if answer.is_throttle())
-            && !is_limited_per_minute(&exchange.request.operation);
+            && !is_limited_per_minute(operation_of(exchange.request));
         self.result.indeterminate += u64::from(is_throttled);
         is_throttled
     }
@@ -410,10 +412,10 @@ impl Comparison<'_> {
     /// is still recorded as a wrong response for the comparison of two builds, where it is a regression if the baseline
     /// has the operation.
     fn note_missing_operation(&mut self, current: IndexedStep<'_>, exchange: AnsweredRequest<'_>) {
-        let operation = &current.step.operation;
-        self.result.missing.insert(operation.clone());
+        let operation = operation_of(current.step);
+        self.result.missing.insert(operation.to_string());
         let cause = ItemCause {
-            operation: operation.clone(),
+            operation,
             kind: DifferenceKind::Refused,
             at: String::new(),
             expected: "a response".to_owned(),
@@ -450,7 +452,7 @@ impl Comparison<'_> {
 
 /// Attributes a difference that was found by reading an item back to the step that wrote the item.
 fn as_read_back(step: &ProgramStep, cause: ItemCause) -> ItemCause {
-    ItemCause { operation: step.operation.clone(), at: format!("{READ_BACK_PREFIX}{}", cause.at), ..cause }
+    ItemCause { operation: operation_of(step), at: format!("{READ_BACK_PREFIX}{}", cause.at), ..cause }
 }
 
 /// Whether this difference in the responses to a write means that the two services may now hold different items.

@@ -4,7 +4,7 @@
 //! hour. So a client token may have expired on one and not on the other, and both may be right. Such a step is left
 //! out.
 
-use lookback_protocol::wire::Operation;
+use lookback_client::Operation;
 use lookback_traffic::program::{Body, ProgramStep};
 
 use crate::run::side::operation_of;
@@ -26,7 +26,7 @@ pub(crate) enum RequestInterval<'a> {
 impl<'a> RequestInterval<'a> {
     /// The interval that a step starts or depends on.
     pub fn of(step: &'a ProgramStep) -> Option<Self> {
-        if operation_of(step) == Some(Operation::UpdateTimeToLive) {
+        if operation_of(step) == Operation::UpdateTimeToLive {
             return Some(Self::TimeToLive);
         }
         let Body::Json(body) = &step.body else {

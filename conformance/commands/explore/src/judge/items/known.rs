@@ -190,12 +190,12 @@ struct Matcher {
 
 impl Matcher {
     fn matches(&self, cause: &ItemCause, request: &str) -> bool {
-        let allows = |pattern: &Option<Regex>, text| match pattern {
+        let allows = |pattern: &Option<Regex>, text: &str| match pattern {
             Some(regex) => regex.is_match(text),
             None => true,
         };
         (self.kinds.is_empty() || self.kinds.contains(&cause.kind))
-            && allows(&self.operation, &cause.operation)
+            && allows(&self.operation, cause.operation.name())
             && allows(&self.at, &cause.at)
             && allows(&self.model, &cause.expected)
             && allows(&self.found, &cause.found)

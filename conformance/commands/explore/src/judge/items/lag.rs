@@ -5,11 +5,11 @@
 
 use std::time::Duration;
 
+use lookback_client::Operation;
 use lookback_client::wait::grace::Awaited;
 use lookback_differential::stale::{ItemStates, is_eventually_consistent, responses_over_time};
 use lookback_findings::finding::Tier;
 use lookback_findings::margins::INDEX_WITHIN_S;
-use lookback_protocol::wire::Operation;
 use lookback_traffic::program::{Program, ProgramStep};
 
 use super::difference::{DifferenceKind, ItemCause, between, body};
@@ -88,7 +88,7 @@ impl<'a> Lockstep<'a> {
 
     /// What to wait for, if the responses differ and lag may be why.
     async fn awaited(self, step: &ProgramStep, responses: &Responses) -> Option<Awaited> {
-        match operation_of(step)? {
+        match operation_of(step) {
             Operation::GetItem | Operation::BatchGetItem | Operation::Query | Operation::Scan => {
                 self.awaited_items(step, responses).await
             }
@@ -103,7 +103,7 @@ impl<'a> Lockstep<'a> {
 
     async fn awaited_items(self, step: &ProgramStep, responses: &Responses) -> Option<Awaited> {
         let Responses { expected, found } = responses;
-        let read = self.reference.request(&step.operation, step.text());
+        let read = self.reference.request(operation_of(step), step.text());
         if !(expected.is_ok() && found.is_ok() && is_eventually_consistent(&read)) {
             return None;
         }
@@ -130,7 +130,7 @@ impl<'a> Lockstep<'a> {
         if agree(expected, found) {
             return false;
         }
-        let read = self.reference.request(&step.operation, step.text());
+        let read = self.reference.request(operation_of(step), step.text());
         let identities = &self.reference.service().describe().identities;
         let answers = responses_over_time(identities, &self.reference.changes(), &read).await;
         let mut states = answers.into_iter().map(CallOutcome::from);

@@ -5,9 +5,9 @@
 //! Scan consumes. For example, `{"TableId": "4f1c", "ItemCount": 3, "TableName": "t"}` in a description becomes
 //! `{"TableId": "~", "TableName": "t"}`.
 
+use lookback_client::Operation;
 use lookback_findings::json::Json;
 use lookback_protocol::number::Number;
-use lookback_protocol::wire::Operation;
 use lookback_traffic::program::{Body, Program, ProgramStep};
 use serde_json::{Value, json};
 
@@ -41,21 +41,19 @@ pub(super) fn normalised(program: &Program, step: &ProgramStep, mut json: Value,
     }
     match operation_of(step) {
         // These responses need only what follows the `match`: their sets and their consumed capacity are sorted.
-        Some(
-            Operation::PutItem
-            | Operation::GetItem
-            | Operation::UpdateItem
-            | Operation::DeleteItem
-            | Operation::TransactGetItems,
-        ) => {}
-        Some(Operation::Query) => normalise_query(program, step, &mut json),
-        Some(Operation::Scan) => normalise_scan(step, &mut json),
-        Some(Operation::BatchGetItem | Operation::BatchWriteItem | Operation::TransactWriteItems) => {
+        Operation::PutItem
+        | Operation::GetItem
+        | Operation::UpdateItem
+        | Operation::DeleteItem
+        | Operation::TransactGetItems => {}
+        Operation::Query => normalise_query(program, step, &mut json),
+        Operation::Scan => normalise_scan(step, &mut json),
+        Operation::BatchGetItem | Operation::BatchWriteItem | Operation::TransactWriteItems => {
             sort_lists(&mut json, &["Responses", "ItemCollectionMetrics"]);
         }
         // The listing includes the tables of other programs that run at the same time.
-        Some(Operation::ListTables) => return json!({ "TableNames": "~" }),
-        Some(Operation::ListTagsOfResource) => sort(json.get_mut("Tags")),
+        Operation::ListTables => return json!({ "TableNames": "~" }),
+        Operation::ListTagsOfResource => sort(json.get_mut("Tags")),
         // The other operations of item programs, such as CreateTable and DescribeTimeToLive, describe a table or one of
         // its settings.
         _ => mask_table_description(&mut json),

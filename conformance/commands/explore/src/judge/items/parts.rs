@@ -11,11 +11,11 @@
 
 use std::collections::BTreeMap;
 
+use lookback_client::Operation;
 use lookback_findings::finding::Tier;
 use lookback_findings::json::Json;
 use lookback_gate::baseline::table::{BaselineRow, Damage};
 use lookback_judge::baseline::is_selective;
-use lookback_protocol::wire::Operation;
 use lookback_traffic::program::{Program, ProgramStep};
 use serde_json::Value;
 
@@ -84,7 +84,7 @@ fn item_depth(member: &str, step: &ProgramStep) -> usize {
     match member {
         "Item" | "Attributes" => 1,
         // `Responses/TABLE/KEY`
-        "Responses" if operation_of(step) == Some(Operation::BatchGetItem) => 3,
+        "Responses" if operation_of(step) == Operation::BatchGetItem => 3,
         // Such as `Items/KEY`.
         _ => 2,
     }
@@ -113,7 +113,7 @@ pub(super) fn wrong_parts(
 
     let mut walk = PartsWalk {
         identifying_members: identifying_members(program),
-        operation: &request.operation,
+        operation: operation_of(request),
         address: root.clone(),
         path: Vec::new(),
         parts: Vec::new(),
@@ -195,7 +195,7 @@ impl AnsweredRequest<'_> {
 struct PartsWalk<'a> {
     /// The members that tell the elements of a list apart.
     identifying_members: Vec<&'a str>,
-    operation: &'a str,
+    operation: Operation,
     /// The current place, with the id of each element of a list, such as `Items/b/colour/S`.
     address: Vec<String>,
     /// The same place with [`ANY`] (`*`) for each element of a list, such as `Items/*/colour/S`. The cause of a part is

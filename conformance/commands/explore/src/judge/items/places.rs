@@ -8,6 +8,7 @@
 
 use std::collections::BTreeSet;
 
+use lookback_client::Operation;
 use serde_json::Value;
 
 use super::difference::{DifferenceKind, ItemCause};
@@ -34,9 +35,9 @@ pub(crate) struct DifferingPlace<'v> {
 
 impl DifferingPlace<'_> {
     /// The class of this difference in the responses to `operation`.
-    pub(super) fn cause(&self, operation: &str) -> ItemCause {
+    pub(super) fn cause(&self, operation: Operation) -> ItemCause {
         ItemCause {
-            operation: operation.to_owned(),
+            operation,
             kind: DifferenceKind::Body,
             at: generic_path(&self.path),
             expected: describe_shape(self.expected),

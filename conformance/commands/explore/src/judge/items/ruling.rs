@@ -71,7 +71,7 @@ impl ItemCause {
             return Some(rule);
         }
         // The items are wrong. If options of a read have selected them, the rule about those options applies instead.
-        knowledge::rule_of_items(&self.operation, &request.parse().unwrap_or_default(), rule)
+        knowledge::rule_of_items(self.operation, &request.parse().unwrap_or_default(), rule)
     }
 
     fn ruling(&self, request: &str) -> Option<RowRuling> {
@@ -87,7 +87,7 @@ impl ItemCause {
 
     fn ruling_of_message(&self) -> Option<RowRuling> {
         match outcome_of_summary(&self.expected) {
-            AnswerKind::Rejected(error) => Some(knowledge::ruling_of_message(&self.operation, error)),
+            AnswerKind::Rejected(error) => Some(knowledge::ruling_of_message(self.operation, error)),
             _ => None,
         }
     }
@@ -102,7 +102,7 @@ impl ItemCause {
             named = named.replace(placeholder, name);
         }
         let call = DifferingRequest {
-            operation: &self.operation,
+            operation: self.operation,
             request: &named.parse().unwrap_or_default(),
             has_missing_table: request.parse().is_ok_and(|it| names_missing_table(&it)),
             is_minimal: false,
@@ -127,10 +127,10 @@ impl ItemCause {
         }
         let (pointer, mut deviation) = self.differing_member();
         let is_number_or_absent = ["a number", "nothing", "null"].contains(&self.found.as_str());
-        if !is_number_or_absent && knowledge::is_number(&self.operation, &pointer) {
+        if !is_number_or_absent && knowledge::is_number(self.operation, &pointer) {
             deviation = MemberDeviation::Type;
         }
-        Some(knowledge::ruling_of_member(&self.operation, &pointer, deviation))
+        Some(knowledge::ruling_of_member(self.operation, &pointer, deviation))
     }
 
     /// The pointer to the member of DynamoDB's response that `at` lies in, and how that member differs.
@@ -208,6 +208,7 @@ fn names_missing_table(request: &Value) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use lookback_client::Operation;
 
     const DOUBT: &str = "a doubt";
     const NO_RULE: &str = "wrong, without a rule";
@@ -216,7 +217,7 @@ mod tests {
 
     fn ruled(operation: &str, kind: DifferenceKind, at: &str, sides: [&str; 2], request: &str) -> &'static str {
         let cause = ItemCause {
-            operation: operation.to_owned(),
+            operation: operation.into(),
             kind,
             at: at.to_owned(),
             expected: sides[0].to_owned(),
@@ -256,7 +257,7 @@ mod tests {
             ("ResourceNotFoundException: no", "API-023"),
         ] {
             let cause = ItemCause {
-                operation: "Scan".to_owned(),
+                operation: Operation::Scan,
                 kind: DifferenceKind::Error,
                 at: String::new(),
                 expected: INVALID.to_owned(),

@@ -1,21 +1,21 @@
 //! Builds the extra requests that an item program needs, which create its tables and read back what it has updated.
 //! Also tells writes from reads.
 
+use lookback_client::Operation;
 use lookback_findings::json::Json as _;
-use lookback_protocol::wire::Operation;
 use lookback_traffic::program::{Body, ProgramStep, Reading};
 use serde_json::{Value, json};
 
 use crate::run::side::operation_of;
 
 /// A step that no wait precedes, and whose whole response is compared.
-pub(super) fn immediate_step(operation: &str, body: Value) -> ProgramStep {
-    ProgramStep { gap_s: 0, operation: operation.to_owned(), body: Body::Json(body), reading: Reading::Whole }
+pub(super) fn immediate_step(operation: Operation, body: Value) -> ProgramStep {
+    ProgramStep { gap_s: 0, operation: operation.to_string(), body: Body::Json(body), reading: Reading::Whole }
 }
 
 /// The step that creates one of the tables of a program.
 pub(crate) fn creation(table: &Value) -> ProgramStep {
-    immediate_step(Operation::CreateTable.name(), table.clone())
+    immediate_step(Operation::CreateTable, table.clone())
 }
 
 /// GetItem requests for the items that a step updates. They are sent right after the step, so that a wrongly stored
@@ -25,8 +25,8 @@ pub(crate) fn read_backs(step: &ProgramStep) -> Vec<ProgramStep> {
         return Vec::new();
     };
     let updates: Vec<&Value> = match operation_of(step) {
-        Some(Operation::UpdateItem) => vec![body],
-        Some(Operation::TransactWriteItems) => {
+        Operation::UpdateItem => vec![body],
+        Operation::TransactWriteItems => {
             let actions = body.list("TransactItems").iter();
             actions.filter_map(|action| action.get("Update")).collect()
         }
@@ -39,23 +39,12 @@ pub(crate) fn read_backs(step: &ProgramStep) -> Vec<ProgramStep> {
             continue;
         };
         let read = json!({ "TableName": table, "Key": key, "ConsistentRead": true });
-        reads.push(immediate_step(Operation::GetItem.name(), read));
+        reads.push(immediate_step(Operation::GetItem, read));
     }
     reads
 }
 
 /// Whether a step may change an item or a table. Every operation that is not known to be a read counts as a write.
 pub(crate) fn is_write(step: &ProgramStep) -> bool {
-    let reads_items = matches!(
-        operation_of(step),
-        Some(
-            Operation::GetItem
-                | Operation::Query
-                | Operation::Scan
-                | Operation::BatchGetItem
-                | Operation::TransactGetItems
-        )
-    );
-    let reads_metadata = step.operation.starts_with("Describe") || step.operation.starts_with("List");
-    !reads_items && !reads_metadata
+    !operation_of(step).is_read()
 }

@@ -109,7 +109,7 @@ impl ItemCause {
     /// The calls that a report shows for this cause: `request`, and the read that has revealed a wrongly stored item,
     /// if any. Earlier calls of the item program are not kept.
     pub(crate) fn events(&self, request: &str) -> Vec<Event> {
-        let mut events = vec![Event::new(NO_TIME_S, &self.operation, &plain::request_text(request))];
+        let mut events = vec![Event::new(NO_TIME_S, self.operation.name(), &plain::request_text(request))];
         if self.is_of_stored_item() {
             events.push(Event::new(NO_TIME_S, "(the item is read with GetItem)", ""));
         }

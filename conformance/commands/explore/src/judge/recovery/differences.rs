@@ -6,9 +6,9 @@
 
 use std::collections::BTreeSet;
 
+use lookback_client::Operation;
 use lookback_findings::finding::{Finding, Findings, Got, Kind, StepKind};
 use lookback_judge::stored::outline::{StepDifference, by_step};
-use lookback_protocol::wire::Operation;
 
 use crate::draw::Drawn;
 
@@ -77,13 +77,13 @@ fn describe_wrong_items(finding: &Finding) -> String {
     };
     match &finding.step.kind {
         StepKind::Items { reads_index: true } => format!("{how} items in an index"),
-        StepKind::Call(read) | StepKind::Pages(read) if reads_by_key(read) => {
+        StepKind::Call(read) | StepKind::Pages(read) if reads_by_key(*read) => {
             format!("{how} items in a {read}")
         }
         _ => format!("{how} items"),
     }
 }
 
-fn reads_by_key(operation: &str) -> bool {
-    matches!(Operation::from_name(operation), Some(Operation::GetItem | Operation::Query))
+fn reads_by_key(operation: Operation) -> bool {
+    matches!(operation, Operation::GetItem | Operation::Query)
 }

@@ -74,7 +74,7 @@ async fn attempt(http: &HttpRequest) -> Result<HttpResponse, BoxError> {
     let call = CALL.try_get()?;
     let headers = http.headers().iter().filter(|(name, _)| !SIGNING_HEADERS.contains(name));
     let request = Request {
-        body: http.body().bytes().unwrap_or_default().to_vec(),
+        body: http.body().bytes().unwrap_or_default().to_vec().into(),
         headers: headers.map(|(name, value)| (name.to_owned(), Some(value.to_owned()))).collect(),
         ..call.request.clone()
     };
@@ -105,7 +105,7 @@ impl SdkTarget {
             return None;
         }
         let json = serde_json::from_slice(&request.body).ok()?;
-        let sending = typed::call(&self.client, &request.operation, &json)?;
+        let sending = typed::call(&self.client, request.operation, &json)?;
         let call = Arc::new(SdkRequest {
             target: Arc::clone(&self.inner),
             request: request.clone(),
@@ -122,7 +122,7 @@ impl SdkTarget {
         {
             let mut errors = self.check.errors();
             let body = String::from_utf8_lossy(&answer.body);
-            errors.entry(request.operation.clone()).or_insert_with(|| format!("{error}: {body}"));
+            errors.entry(request.operation.to_string()).or_insert_with(|| format!("{error}: {body}"));
         }
         if last.as_ref().is_ok_and(|answer| answer.status == HTTP_OK) {
             return Some(last);

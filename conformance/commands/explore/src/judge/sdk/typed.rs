@@ -14,6 +14,7 @@ use aws_sdk_dynamodb::primitives::{Blob, DateTime};
 use aws_sdk_dynamodb::types::{self, AttributeValue};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use futures::future::BoxFuture;
+use lookback_client::Operation;
 use serde_json::Value;
 
 /// Converts JSON to a type of the SDK. Returns `None` if the JSON has a member or a type that the conversion does not
@@ -164,12 +165,12 @@ structures! { Some:
 
 /// The SDK call for a request, or `None` if the tables lack its operation or one of its members. The future yields a
 /// message if the call fails without an error code from the service, as when the SDK cannot parse the response.
-pub(super) fn call(client: &Client, operation: &str, json: &Value) -> Option<BoxFuture<'static, Option<String>>> {
+pub(super) fn call(client: &Client, operation: Operation, json: &Value) -> Option<BoxFuture<'static, Option<String>>> {
     // Expands to a `match` on the operation. Each row reads `Operation client_method { Member setter, Member setter }`.
     macro_rules! operations {
         ($($name:ident $method:ident { $($members:tt)* })*) => {
             match operation {
-                $(stringify!($name) => {
+                $(Operation::$name => {
                     let builder = fill_builder!(client.$method(), json, $($members)*);
                     Some(Box::pin(async {
                         let error = builder.send().await.err()?;

@@ -17,7 +17,7 @@ fn is_allowed(operation: &str, shown: &Value) -> bool {
     let states = States { before: &table(5, &["a"]), after: &table(8, &["a", "b"]) };
     let mut expected = json!({ "TableDescription": table(5, &["a"]) });
     let shown = json!({ "TableDescription": shown });
-    expect_nearest_state(operation, &mut expected, &shown, states);
+    expect_nearest_state(operation.into(), &mut expected, &shown, states);
     expected == shown
 }
 

@@ -1,12 +1,13 @@
 //! A finding cites the rule of what differs, or none.
 
+use lookback_client::Operation;
 use lookback_findings::finding::{Blamed, Finding, Got, Place, RecoveryPath, Reply, StepKind, Wanted};
 use serde_json::{Value, json};
 
 use crate::knowledge::{NeededCall, rule_of_finding, rule_of_shrunk};
 
 fn of_call(operation: &str, request: &Value, mut finding: Finding) -> Finding {
-    finding.step.kind = StepKind::Call(operation.to_owned());
+    finding.step.kind = StepKind::Call(operation.into());
     finding.request = Some(format!("{operation} {request}"));
     finding
 }
@@ -16,7 +17,7 @@ fn missing(pointer: &str) -> Finding {
 }
 
 fn needed<'c>(operation: &'c str, request: &'c Value) -> NeededCall<'c> {
-    NeededCall { operation, request }
+    NeededCall { operation: operation.into(), request }
 }
 
 #[test]
@@ -86,5 +87,5 @@ fn a_request_has_all_its_flaws() {
         "Item": { "pk": { "SS": [] } },
         "ExpressionAttributeValues": { ":unused": { "S": "a" } },
     });
-    assert_eq!(crate::knowledge::flaws_of("PutItem", &request).len(), 2);
+    assert_eq!(crate::knowledge::flaws_of(Operation::PutItem, &request).len(), 2);
 }

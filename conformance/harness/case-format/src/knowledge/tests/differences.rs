@@ -17,7 +17,8 @@ fn word(ruling: RowRuling) -> &'static str {
 /// The ruling on a shrunk request to the table `music`.
 fn ruled(operation: &str, mut request: Value, expected: AnswerKind<'_>, found: AnswerKind<'_>) -> &'static str {
     request["TableName"] = "music".into();
-    let call = DifferingRequest { operation, request: &request, has_missing_table: false, is_minimal: true };
+    let call =
+        DifferingRequest { operation: operation.into(), request: &request, has_missing_table: false, is_minimal: true };
     word(ruling_of_outcomes(call, expected, found).unwrap())
 }
 
@@ -51,7 +52,7 @@ fn a_member_of_a_response_has_the_ruling_of_its_row() {
         ("DescribeLimits", "/TableMaxReadCapacityUnits", MemberDeviation::Value, DOUBT),
         ("DescribeLimits", "/TableMaxReadCapacityUnits", missing, "TABLE-023"),
     ] {
-        let ruling = ruling_of_member(operation, pointer, deviation);
+        let ruling = ruling_of_member(operation.into(), pointer, deviation);
         assert_eq!(word(ruling), expected, "{operation} {pointer} {deviation:?}");
     }
 }
@@ -147,15 +148,15 @@ fn a_doubt_allows_only_its_own_outcomes() {
     let transaction = "TransactWriteItems";
     let cancelled = Rejected("TransactionCanceledException");
     assert_eq!(ruled(transaction, json!({}), mismatch, cancelled), "ITEM-019");
-    assert!(is_allowed(Proviso::InvalidAction, transaction, mismatch, INVALID));
+    assert!(is_allowed(Proviso::InvalidAction, transaction.into(), mismatch, INVALID));
     let limited = Rejected("LimitExceededException");
-    assert!(is_allowed(Proviso::AtFirst, "TagResource", Accepted, limited));
-    assert!(!is_allowed(Proviso::AtFirst, "PutItem", Accepted, limited));
+    assert!(is_allowed(Proviso::AtFirst, Operation::TagResource, Accepted, limited));
+    assert!(!is_allowed(Proviso::AtFirst, Operation::PutItem, Accepted, limited));
 }
 
 #[test]
 fn a_message_needs_a_record() {
     let error = "ResourceNotFoundException";
-    assert_eq!(word(ruling_of_message("DescribeTable", error)), "7.2");
-    assert_eq!(word(ruling_of_message("Scan", error)), DOUBT);
+    assert_eq!(word(ruling_of_message(Operation::DescribeTable, error)), "7.2");
+    assert_eq!(word(ruling_of_message(Operation::Scan, error)), DOUBT);
 }

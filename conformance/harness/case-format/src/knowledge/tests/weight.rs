@@ -14,7 +14,7 @@ const SINGLE_SOURCE: &str = "BACKUP-DELETE-007";
 
 fn at_call(operation: &str, mut findings: Vec<Finding>) -> Vec<Finding> {
     for finding in &mut findings {
-        finding.step = StepId { index: Some(1), kind: StepKind::Call(operation.to_owned()), ..StepId::default() };
+        finding.step = StepId { index: Some(1), kind: StepKind::Call(operation.into()), ..StepId::default() };
     }
     findings
 }

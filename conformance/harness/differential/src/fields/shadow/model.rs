@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use lookback_client::Answer;
+use lookback_client::Operation::{self, DescribeTable};
 use lookback_client::{Request, Target};
 use lookback_findings::json::Json;
 use lookback_in_process::model::Model;
@@ -14,7 +15,7 @@ use crate::fields::description::{arn_of, description, identities_of};
 
 async fn described_arn(service: &dyn LiveService, input: &Value) -> Option<String> {
     let name = input.get("TableName")?;
-    let request = Request::of("DescribeTable", &json!({ "TableName": name }));
+    let request = Request::of(DescribeTable, &json!({ "TableName": name }));
     let answer = Answer::new(service.call(&request).await?);
     answer.text("/Table/TableArn").map(str::to_owned)
 }
@@ -38,7 +39,7 @@ impl Shadow {
     }
 
     /// The model's response to a request that was meant for the service, unless it rejects that.
-    pub(in crate::fields) async fn ask(&self, operation: &str, input: &Value) -> Option<Value> {
+    pub(in crate::fields) async fn ask(&self, operation: Operation, input: &Value) -> Option<Value> {
         let mut input = input.clone();
         for value in input.as_object_mut()?.values_mut() {
             if let Some(arn) = value.as_str().and_then(|it| self.memory.arns.get(it)) {
@@ -54,7 +55,7 @@ impl Shadow {
     /// The model's description of a table. Null if it has none of this name.
     pub(in crate::fields) async fn describe_table(&self, table: &str) -> Value {
         let input = json!({ "TableName": table });
-        let response = self.ask("DescribeTable", &input).await;
+        let response = self.ask(DescribeTable, &input).await;
         response.and_then(|mut it| it.unset("Table")).unwrap_or_default()
     }
 

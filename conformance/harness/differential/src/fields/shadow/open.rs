@@ -1,6 +1,10 @@
 //! Says which fields are *open*: the model cannot know them after some changes, so they are not compared.
 
-use lookback_findings::json::Json;
+use lookback_client::Operation::{
+    DeleteTable, DescribeContinuousBackups, RestoreTableToPointInTime, UpdateContinuousBackups, UpdateTable,
+    UpdateTimeToLive,
+};
+use lookback_client::{Input, Request};
 use lookback_findings::margins::LAG_WAIT_S;
 use serde_json::{Value, json};
 
@@ -32,30 +36,31 @@ const DEFAULT_PERIOD_DAYS: u8 = 35;
 
 impl Shadow {
     /// Notes what a change leaves open from now on, and returns the fields that are open in its own response.
-    pub(super) async fn note_change(&mut self, operation: &str, input: &Value, sent_s: f64) -> Vec<&'static str> {
+    pub(super) async fn note_change(&mut self, request: &Request, sent_s: f64) -> Vec<&'static str> {
+        let (operation, input) = (request.operation, request.input());
         let table = source_table(input).unwrap_or_default().to_owned();
         let mut open = self.open_fields(input);
-        if matches!(operation, "UpdateTable" | "DeleteTable") {
+        if matches!(operation, UpdateTable | DeleteTable) {
             // A restored table may keep its summary when it is ACTIVE (RESTORE-004).
             open.push("RestoreSummary");
             self.copies.remove(&table);
         }
         match operation {
-            "UpdateTable" => {
+            UpdateTable => {
                 self.reconfigured_s.insert(table.clone(), sent_s);
                 self.updated_s.insert(table, sent_s);
             }
-            "UpdateTimeToLive" => {
+            UpdateTimeToLive => {
                 self.writes.has_expiry = true;
                 self.reconfigured_s.insert(table, sent_s);
             }
-            "DeleteTable" => {
+            DeleteTable => {
                 self.note_period(&table).await;
                 self.memory.lengthened.remove(&table);
                 self.open_windows.remove(&table);
             }
-            "UpdateContinuousBackups" => self.note_window(table, input).await,
-            "RestoreTableToPointInTime" if self.was_updated_since(&table, input, sent_s) => {
+            UpdateContinuousBackups => self.note_window(table, input).await,
+            RestoreTableToPointInTime if self.was_updated_since(&table, input, sent_s) => {
                 open.extend(SHAPE);
             }
             _ => {}
@@ -64,38 +69,34 @@ impl Shadow {
     }
 
     /// Enabling recovery again without a period may keep a shorter one, or not (PITR-CFG-013).
-    async fn note_window(&mut self, table: String, input: &Value) {
-        let asked = input.at("PointInTimeRecoverySpecification");
+    async fn note_window(&mut self, table: String, input: &Input) {
         let request = json!({ "TableName": table });
-        let current = self.ask("DescribeContinuousBackups", &request).await;
+        let current = self.ask(DescribeContinuousBackups, &request).await;
         let days = current.as_ref().and_then(|it| it.pointer(RECOVERY_PERIOD));
         let has_own_period = days.is_some_and(|it| *it != DEFAULT_PERIOD_DAYS);
-        let asked_days = asked.at("RecoveryPeriodInDays").as_i64();
-        if let Some(days) = days.and_then(Value::as_i64)
-            && asked_days > Some(days)
+        if let Some(days) = days.and_then(Value::as_f64)
+            && input.recovery_period_days > Some(days)
         {
             self.memory.lengthened.insert(table.clone());
         }
-        if *asked.at("PointInTimeRecoveryEnabled") != true {
+        if !input.enables_recovery {
             self.memory.lengthened.remove(&table);
             self.open_windows.remove(&table);
-        } else if has_own_period && !asked.has("RecoveryPeriodInDays") {
+        } else if has_own_period && input.recovery_period_days.is_none() {
             self.open_windows.insert(table);
         }
     }
 
     /// Whether a table may have been updated after the instant of the restore with this input.
-    fn was_updated_since(&self, table: &str, input: &Value, sent_s: f64) -> bool {
-        let instant_s = input.at("RestoreDateTime").as_f64();
-        let instant_s = instant_s.unwrap_or(sent_s - LAG_WAIT_S);
+    fn was_updated_since(&self, table: &str, input: &Input, sent_s: f64) -> bool {
+        let instant_s = input.time_s.unwrap_or(sent_s - LAG_WAIT_S);
         let from_s = instant_s - self.memory.latency_s - RESTORE_MARGIN_S;
         self.updated_s.get(table).is_some_and(|it| *it >= from_s)
     }
 
     /// The fields that are open in what a request's backup describes or restores.
-    pub(in crate::fields) fn open_fields(&self, input: &Value) -> Vec<&'static str> {
-        let arn = input.text("BackupArn");
-        let backup = arn.and_then(|it| self.memory.arns.get(it));
+    pub(in crate::fields) fn open_fields(&self, input: &Input) -> Vec<&'static str> {
+        let backup = input.backup_arn.as_ref().and_then(|it| self.memory.arns.get(it));
         let has_open_settings = |it: &String| self.system_backups.contains(it) || self.early_backups.contains(it);
         match backup.is_some_and(has_open_settings) {
             true => SHAPE.into(),

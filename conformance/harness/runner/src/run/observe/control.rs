@@ -15,6 +15,9 @@ use lookback_case_format::case::fault::RESTART;
 use lookback_case_format::program::{Action, Program, flattened};
 use lookback_case_format::recovery_paths;
 use lookback_case_format::recovery_paths::compares_data;
+use lookback_client::Operation::{
+    self, DeleteBackup, ImportTable, ListBackups, PutItem, RestoreTableFromBackup, RestoreTableToPointInTime,
+};
 use lookback_client::{Caller, Request};
 use lookback_findings::finding::Blamed;
 use lookback_findings::json::elements;
@@ -26,8 +29,7 @@ use lookback_judge::transcript::bystanders::Bystander;
 use lookback_judge::transcript::control::Control;
 use lookback_judge::transcript::evidence::TableEvidence;
 use lookback_judge::transcript::readings::Lack;
-use lookback_judge::transcript::requests::{is_read, may_start_expiry, starts_job};
-use lookback_judge::transcript::writes::writes_items;
+use lookback_judge::transcript::requests::{may_start_expiry, starts_job};
 use lookback_judge::transcript::{KnownItems, State, Transcript};
 use serde_json::{Value, json};
 
@@ -43,8 +45,7 @@ pub const BATCH_KEYS_MAX: usize = 100;
 /// How many keys of one table are looked up one by one.
 const SINGLE_LOOKUPS_MAX: usize = 1000;
 /// The operations by which a path can damage a table without bringing anything back.
-const BYSTANDER_EVENTS: [&str; 4] =
-    ["DeleteBackup", "RestoreTableFromBackup", "RestoreTableToPointInTime", "ImportTable"];
+const BYSTANDER_EVENTS: [Operation; 4] = [DeleteBackup, RestoreTableFromBackup, RestoreTableToPointInTime, ImportTable];
 /// A shorter wait belongs to the job before it, which may still be at work.
 const IDLE_S_MIN: f64 = 3600.0;
 
@@ -72,7 +73,7 @@ impl Controls {
         let program = env.program;
         let other_region = &env.target.describe().identities.other_region;
         let compares_items = program.steps.iter().any(compares_data);
-        let has_bystanders = compares_items && BYSTANDER_EVENTS.iter().any(|it| program.has_call(it));
+        let has_bystanders = compares_items && BYSTANDER_EVENTS.iter().any(|it| program.has_call(*it));
         let takes_a_path = has_bystanders || program.is_random() || !recovery_paths::all_in(program).is_empty();
         let reads_first = takes_a_path
             && program.unspecified.is_none()
@@ -88,8 +89,8 @@ impl Controls {
 
     pub fn after_step(&mut self, step: &Action) {
         self.is_beside_job = match step {
-            Action::Call(call) if starts_job(&call.call) => true,
-            Action::Call(call) => self.is_beside_job && is_read(&call.call) && call.until.is_none(),
+            Action::Call(call) if starts_job(call.call) => true,
+            Action::Call(call) => self.is_beside_job && call.call.is_read() && call.until.is_none(),
             step => self.is_beside_job && matches!(step, Action::Let(_)),
         };
     }
@@ -98,15 +99,15 @@ impl Controls {
 /// If the first of these steps starts a job, reads what the calls that follow at once will need.
 pub async fn before_step(session: &mut Session<'_>, steps: &[Action]) {
     let first = steps.first().and_then(Action::call);
-    if session.observers.controls.is_beside_job || !first.is_some_and(|it| starts_job(&it.call)) {
+    if session.observers.controls.is_beside_job || !first.is_some_and(|it| starts_job(it.call)) {
         return;
     }
     let mut states = Vec::new();
     let later = steps.iter().filter(|it| !matches!(it, Action::Let(_)));
     for step in later.skip(1) {
         let (operation, input) = match step {
-            Action::Call(it) => (it.call.as_str(), it.input.clone()),
-            Action::Round(it) => ("PutItem", json!(it.input)),
+            Action::Call(it) => (it.call, it.input.clone()),
+            Action::Round(it) => (PutItem, json!(it.input)),
             Action::Restart(it) => (RESTART, json!(it.input)),
             _ => break,
         };
@@ -116,7 +117,7 @@ pub async fn before_step(session: &mut Session<'_>, steps: &[Action]) {
             states.extend(transcript.states_ended_by(&request));
             states.extend(transcript.states_to_read_before(&request));
         }
-        if writes_items(operation) || step.polls() {
+        if operation.writes_items() || step.polls() {
             break;
         }
     }
@@ -128,7 +129,7 @@ pub async fn before_step(session: &mut Session<'_>, steps: &[Action]) {
 /// Reads and ends the states that a request is about to change or hand to a path. `None` if it is no evidence.
 pub(super) async fn before_request(session: &mut Session<'_>, request: &Request) -> Result<Option<Before>, Stop> {
     let is_evidence = session.observers.controls.aside.is_none()
-        && (!is_read(&request.operation) || request.operation == "ListBackups");
+        && (!request.operation.is_read() || request.operation == ListBackups);
     let Some(transcript) = session.transcript().filter(|_| is_evidence) else {
         return Ok(None);
     };
@@ -151,7 +152,7 @@ pub(super) async fn before_request(session: &mut Session<'_>, request: &Request)
 
 impl Before {
     pub(super) fn note(self, session: &mut Session<'_>, request: std::sync::Arc<Request>, answer: &Answer) {
-        if !writes_items(&request.operation) {
+        if !request.operation.writes_items() {
             session.note(TableEvidence::Passed(match answer.raw.status {
                 400 => self.bystanders_of_rejection,
                 _ => self.bystanders_of_success,

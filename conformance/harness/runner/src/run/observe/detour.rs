@@ -7,22 +7,22 @@ use std::collections::BTreeSet;
 
 use lookback_case_format::case::CallStep;
 use lookback_case_format::program::Action;
-use lookback_client::access::Access;
+use lookback_client::Access;
+use lookback_client::Operation::{self, BatchWriteItem, GetItem, PutItem, TransactWriteItems};
 use lookback_client::body::item_writes;
 use lookback_client::{RawAnswer, Request};
 use lookback_findings::equality::has;
 use lookback_findings::finding::{Finding, StepKind, Wanted};
-use lookback_findings::json::{Json, body_of};
+use lookback_findings::json::Json;
 use lookback_findings::verdict::reason::Reason;
 use lookback_judge::journal::Stop;
 use lookback_judge::judge::agreement::key_names;
 use lookback_judge::judge::response::statement_errors;
 use lookback_judge::transcript::evidence::TableEvidence;
 use lookback_judge::transcript::key_of;
-use lookback_judge::transcript::writes::writes_items;
 use serde_json::Value;
 
-use super::poll::{Poll, is_item_operation};
+use super::poll::Poll;
 use super::scratch_model::{Keyed, on_the_model};
 use super::session::Session;
 use super::twins::try_write;
@@ -45,7 +45,7 @@ const BUSY_S_MAX: f64 = 60.0;
 #[derive(Default)]
 pub struct Detours {
     /// The operations and errors that have been reported.
-    reported: BTreeSet<(String, Option<String>)>,
+    reported: BTreeSet<(Operation, Option<String>)>,
     /// Why a write that the case lists was not sent.
     pub unsupported: Option<Reason>,
     /// Why a call was [left out](super::unoffered) that later steps may rely on.
@@ -74,11 +74,11 @@ async fn past_write_of_items(session: &mut Session<'_>, step: &Action, stop: Sto
     };
     let is_plain = call.raw.is_none() && call.caller.is_none() && call.bind.is_empty();
     let is_judged = session.env.program.unspecified.is_none() && session.at.missing_variable.is_none();
-    if !(writes_items(&call.call) && is_plain && is_judged) {
+    if !(call.call.writes_items() && is_plain && is_judged) {
         return Err(stop);
     }
     if session.transcript().is_none() {
-        return match Access::of(&call.call) {
+        return match call.call.access() {
             Access::Statement => past_rejected_statement(session, stop),
             _ => past_rejected_write(session, call, stop).await,
         };
@@ -103,9 +103,9 @@ async fn past_write_of_items(session: &mut Session<'_>, step: &Action, stop: Sto
             note_misanswered(session);
             let error = findings.error().and_then(|it| it.error.clone());
             let may_follow =
-                session.calls.detours.lacks_item && has_effect && !["PutItem", "BatchWriteItem"].contains(&&*call.call);
+                session.calls.detours.lacks_item && has_effect && ![PutItem, BatchWriteItem].contains(&call.call);
             let reported = &mut session.calls.detours.reported;
-            if !may_follow && reported.insert((call.call.clone(), error)) {
+            if !may_follow && reported.insert((call.call, error)) {
                 session.record_mismatch(findings);
             }
             if has_effect && write_plainly(session, call).await? == Some(false) {
@@ -179,9 +179,9 @@ async fn write_plainly(session: &mut Session<'_>, call: &CallStep) -> Result<Opt
     if let Some(Value::Array(statements)) = input.get_mut("Statements") {
         statements.retain(|_| errors.next() != Some(None));
     }
-    let (operation, input) = match lookback_traffic::story::without_statements(&input) {
-        Some(transaction) => ("TransactWriteItems", transaction),
-        None => (call.call.as_str(), input),
+    let (operation, input) = match lookback_traffic::statements::without_statements(&input) {
+        Some(transaction) => (TransactWriteItems, transaction),
+        None => (call.call, input),
     };
     let keys = item_writes(operation, &input).into_iter().map(|action| {
         let (table, definition) = definition_of(session, action.table)?;
@@ -219,7 +219,7 @@ pub async fn waits_for_busy_table(
     poll: &mut Option<Poll>,
 ) -> Result<bool, Stop> {
     let is_busy = answer.error() == Some("ResourceInUseException")
-        && is_item_operation(&request.operation)
+        && request.operation.is_about_items()
         && matches!(session.at.kind, StepKind::GeneratedWrites | StepKind::Items { .. })
         && session.env.program.unspecified.is_none();
     if !is_busy || session.calls.detours.stays_busy {
@@ -232,8 +232,8 @@ pub async fn waits_for_busy_table(
     }
     if !session.calls.detours.has_met_busy_table {
         session.calls.detours.has_met_busy_table = true;
-        let rejection = Finding::rejection(&request.operation, answer);
-        session.record_mismatch(session.of_any_step(&request.operation, rejection));
+        let rejection = Finding::rejection(request.operation, answer);
+        session.record_mismatch(session.of_any_step(request.operation, rejection));
     }
     Ok(true)
 }
@@ -245,16 +245,16 @@ pub async fn past_rejected_lookup(
     answer: Answer,
 ) -> Result<Answer, Stop> {
     let is_rejected = answer.error() == Some("ValidationException");
-    if !(is_rejected && request.operation == "GetItem" && session.env.program.kind.is_fixed()) {
+    if !(is_rejected && request.operation == GetItem && session.env.program.kind.is_fixed()) {
         return Ok(answer);
     }
-    let input = body_of(request);
+    let input = request.body.json();
     let (Some(Value::String(table)), Some(key)) = (input.get("TableName"), input.get("Key")) else {
         return Ok(answer);
     };
-    let rejection = (request.operation.clone(), answer.error().map(str::to_owned));
+    let rejection = (request.operation, answer.error().map(str::to_owned));
     if session.calls.detours.reported.insert(rejection) {
-        let finding = Finding::rejection(&request.operation, &answer);
+        let finding = Finding::rejection(request.operation, &answer);
         session.record_mismatch(session.findings(vec![finding]));
     }
     let items = Box::pin(session.scan(table, None)).await?;
@@ -264,7 +264,7 @@ pub async fn past_rejected_lookup(
 }
 
 /// Sends one page's request of a Scan or a Query.
-pub async fn send_read(session: &mut Session<'_>, operation: &str, input: &Value) -> Result<Answer, Stop> {
+pub async fn send_read(session: &mut Session<'_>, operation: Operation, input: &Value) -> Result<Answer, Stop> {
     let mut plain = input.clone();
     let is_consistent = plain.unset("ConsistentRead").is_some();
     let plain = Request::of(operation, &plain);

@@ -4,9 +4,10 @@
 //! Meanwhile a read of that index may be rejected, or lack entries without saying why. So a poll of an index first asks
 //! DescribeTable, and its own time limit only begins once the index is filled.
 
+use lookback_client::Operation::{DescribeTable, Query, Scan};
 use lookback_client::wait::{TimedOut, Wait};
 use lookback_client::{Request, retry};
-use lookback_findings::json::{Json, body_of};
+use lookback_findings::json::Json;
 use lookback_launch::unfinished::Examination;
 use serde_json::json;
 
@@ -15,10 +16,10 @@ use crate::run::Answer;
 
 /// The index that a request reads; `None` for any other request.
 pub(super) fn read_index(request: &Request) -> Option<String> {
-    if !matches!(request.operation.as_str(), "Query" | "Scan") {
+    if !matches!(request.operation, Query | Scan) {
         return None;
     }
-    body_of(request).text("IndexName").map(str::to_owned)
+    request.input().index_name.clone()
 }
 
 /// The state of an index, after one pause for it.
@@ -85,8 +86,8 @@ impl Filling {
 async fn description_while_filling(session: &Session<'_>) -> Option<(Request, Answer)> {
     let read = session.calls.last_request()?;
     let name = read_index(read)?;
-    let input = json!({ "TableName": body_of(read).at("TableName") });
-    let describe = Request::of("DescribeTable", &input).by(read.caller);
+    let input = json!({ "TableName": read.input().table_name });
+    let describe = Request::of(DescribeTable, &input).by(read.caller);
     let description = retry::call(session.env.service, &describe).await.ok()?;
     let mut indexes = description.list("/Table/GlobalSecondaryIndexes").iter();
     let index = indexes.find(|it| it.is("IndexName", &name))?;

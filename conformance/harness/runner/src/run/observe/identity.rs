@@ -1,6 +1,7 @@
 //! Determines the caller's partition, region and account from a table's ARN.
 
 use lookback_case_format::case::TableSpec;
+use lookback_client::Operation::CreateTable;
 use lookback_findings::json::Json;
 use lookback_judge::journal::Stop;
 use serde_json::json;
@@ -55,7 +56,7 @@ async fn identity_from_probe_table(session: &mut Session<'_>) -> Result<Identity
     let spec: TableSpec =
         serde_json::from_value(json!({})).map_err(|error| Stop::Indeterminate(error.to_string().into()))?;
     let name = format!("{}-probe", session.resources.prefix);
-    let answer = session.call("CreateTable", &spec.create_body(&name)).await?;
+    let answer = session.call(CreateTable, &spec.create_body(&name)).await?;
     let arn = answer.text("/TableDescription/TableArn").unwrap_or_default();
     let configured = &session.env.target.describe().identities;
     let key = configured.access_key.as_str();

@@ -7,6 +7,7 @@ use std::sync::Mutex;
 
 use lookback_case_format::case::Case;
 use lookback_case_format::program::Program;
+use lookback_client::Operation::{self, CreateTable, DeleteTable, DescribeTable};
 use lookback_client::capability::{self, NEEDS, capabilities_used};
 use lookback_client::{Need, Request};
 use lookback_findings::sync::lock;
@@ -16,7 +17,7 @@ use super::refusals::{PartialRefusal, Refusals};
 use crate::run::Answer;
 
 /// No case runs without these, so declaring one missing would only hide every result.
-const NEEDED_BY_ALL: [&str; 3] = ["CreateTable", "DescribeTable", "DeleteTable"];
+const NEEDED_BY_ALL: [Operation; 3] = [CreateTable, DescribeTable, DeleteTable];
 
 /// The capabilities that a target is declared not to offer. A case that uses one of them is unsupported.
 #[derive(Debug, Default)]
@@ -75,7 +76,7 @@ impl UnsupportedCapabilities {
         let mut rejections: BTreeMap<&String, (usize, &String)> = BTreeMap::new();
         for (names, answer) in usage.rejected.values() {
             if let Some(name) = names.iter().find(|name| !usage.accepted.contains(*name))
-                && !NEEDED_BY_ALL.contains(&name.as_str())
+                && !NEEDED_BY_ALL.contains(&name.into())
             {
                 rejections.entry(name).or_insert((0, answer)).0 += 1;
             }
@@ -141,7 +142,7 @@ impl UnsupportedCapabilities {
     /// The response that has called such a request not implemented, unless its operation has ever succeeded.
     pub(crate) fn known_refusal(&self, request: &Request) -> Option<Answer> {
         let usage = lock(&self.usage);
-        if usage.accepted.contains(&request.operation) {
+        if usage.accepted.contains(request.operation.name()) {
             return None;
         }
         usage.unimplemented.get(&names_used(request)).cloned()

@@ -60,7 +60,7 @@ impl Meanwhile {
         let lacks_one = writes.iter().chain(&first).any(is_lacking);
         // A paced run keeps to the rate.
         let exceeds_rate =
-            |write: &Request| per_second(&write.operation).is_some_and(|rate| writes.len() >= rate as usize);
+            |write: &Request| per_second(write.operation.name()).is_some_and(|rate| writes.len() >= rate as usize);
         let is_too_fast = env.shared().is_paced(&env.program.id) && writes.iter().any(exceeds_rate);
         if is_restarted || is_too_fast || env.journal.is_replay() || lacks_one {
             writes.clear();

@@ -5,6 +5,7 @@
 
 use lookback_case_format::case::generated::history::is_history_id;
 use lookback_case_format::program::{Action, Program, flattened};
+use lookback_client::Operation::DeleteBackup;
 use lookback_findings::json::Json;
 use lookback_judge::judge::agreement::key_names;
 use lookback_traffic::dataset::{Expected, Index, Scalar, Schema, Write};
@@ -124,7 +125,7 @@ fn can_run_without(program: &Program, kind: &IndexKind) -> bool {
         |step: &&Action| matches!(step, Action::Items(it) if it.index.is_none()) || matches!(step, Action::Export(_));
     let depends_on_index = |step: &&Action| {
         // No index is the reason why a backup cannot be deleted.
-        let Some((_, input)) = step.request().filter(|(it, _)| *it != "DeleteBackup") else {
+        let Some((_, input)) = step.request().filter(|(it, _)| *it != DeleteBackup) else {
             return false;
         };
         let checked = json!([step.expectation(), Vec::from_iter(step.bound())]).to_string();

@@ -2,9 +2,9 @@
 //!
 //! A poll whose limit has passed therefore goes on while the service says that it is at work. That is its *overtime*.
 
+use lookback_client::Operation;
 use lookback_launch::unfinished::pending_status;
 
-use super::poll::is_item_operation;
 use crate::run::Answer;
 
 /// A limit of this many seconds or more is an allowance. A case that sets a shorter one is about that time.
@@ -21,13 +21,13 @@ const BUSY_ERRORS: [&str; 6] = [
 ];
 
 /// The status, such as CREATING, or the error by which a response says that the service is at work.
-pub(super) fn work_in_progress<'a>(operation: &str, answer: &'a Answer) -> Option<&'a str> {
+pub(super) fn work_in_progress<'a>(operation: Operation, answer: &'a Answer) -> Option<&'a str> {
     match answer.error() {
         Some(error) if BUSY_ERRORS.contains(&error) => Some(error),
         // Only the message tells this rejection from others.
         Some(_) => answer.message()?.contains("backfilling").then_some("backfilling"),
         // An item may have any attribute.
-        None if is_item_operation(operation) => None,
+        None if operation.is_about_items() => None,
         None => pending_status(answer.json.as_ref()?),
     }
 }

@@ -18,11 +18,15 @@ mod states;
 #[cfg(test)]
 mod tests;
 
+use lookback_client::Access;
+use lookback_client::Input;
+use lookback_client::Operation::{
+    self, DescribeBackup, DescribeContinuousBackups, DescribeExport, DescribeImport, DescribeTable,
+};
 use lookback_client::Request;
-use lookback_client::access::Access;
 use lookback_differential::fields::description::source_table;
 use lookback_findings::finding::{Finding, Got, Wanted};
-use lookback_findings::json::{Json, body_of};
+use lookback_findings::json::Json;
 use lookback_judge::journal::Stop;
 use serde_json::Value;
 
@@ -33,15 +37,15 @@ use super::session::Session;
 use crate::run::Answer;
 
 /// Where the response to each of these operations has the status of its subject.
-const STATUSES: [(&str, &str); 4] = [
-    ("DescribeTable", "/Table/TableStatus"),
-    ("DescribeBackup", "/BackupDescription/BackupDetails/BackupStatus"),
-    ("DescribeExport", "/ExportDescription/ExportStatus"),
-    ("DescribeImport", "/ImportTableDescription/ImportStatus"),
+const STATUSES: [(Operation, &str); 4] = [
+    (DescribeTable, "/Table/TableStatus"),
+    (DescribeBackup, "/BackupDescription/BackupDetails/BackupStatus"),
+    (DescribeExport, "/ExportDescription/ExportStatus"),
+    (DescribeImport, "/ImportTableDescription/ImportStatus"),
 ];
 
 /// The reads of a table that are valid in all its states.
-const ALWAYS_VALID: [&str; 2] = ["DescribeTable", "DescribeContinuousBackups"];
+const ALWAYS_VALID: [Operation; 2] = [DescribeTable, DescribeContinuousBackups];
 
 /// A description or a listing with its responses, without those that repeat the one before.
 struct Repetitions {
@@ -62,7 +66,7 @@ pub struct PassedOver {
 impl PassedOver {
     pub(super) fn note(&mut self, request: &Request, answer: &Answer) {
         self.last_position = None;
-        match Access::of(&request.operation) {
+        match request.operation.access() {
             Access::Description | Access::Listing => self.note_read(request, answer),
             Access::Change if answer.is_ok() => self.changes.push(Change::of(request, answer)),
             _ => {}
@@ -113,9 +117,9 @@ impl Repetitions {
 
 /// What makes an `earlier` response to a read impossible, given the `last` one.
 fn finding(read: &Request, earlier: &Answer, last: &Answer, history: History<'_>) -> Option<Finding> {
-    let (operation, input) = (read.operation.as_str(), body_of(read));
+    let (operation, input) = (read.operation, read.body.json());
     let listing = Listing::of(operation);
-    let table = table_of(&input).filter(|_| !listing.is_some_and(Listing::is_of_recoveries));
+    let table = table_of(read.input()).filter(|_| !listing.is_some_and(Listing::is_of_recoveries));
     if is_invalid(earlier) && !is_invalid(last) {
         let depends_on_state = table.filter(|_| !ALWAYS_VALID.contains(&operation));
         let may_be_invalid = depends_on_state.is_some_and(|table| {
@@ -146,9 +150,9 @@ fn finding_of_table(
     later: &Value,
     history: History<'_>,
 ) -> Option<Finding> {
-    let comparison = Comparison::new(&read.operation, shown, later, history);
+    let comparison = Comparison::new(read.operation, shown, later, history);
     // The replay has no copies, so it cannot describe them.
-    if read.operation == "DescribeTable" && history.is_copy(table) {
+    if read.operation == DescribeTable && history.is_copy(table) {
         let has_one_state = history.is_unchanged(table);
         return has_one_state.then(|| comparison.of_copy())?;
     }
@@ -161,9 +165,8 @@ fn finding_of_table(
 }
 
 /// The table that a request is about.
-fn table_of(input: &Value) -> Option<&str> {
-    let of_arn = input.text("ResourceArn");
-    source_table(input).or(of_arn.map(lookback_client::body::table_name))
+fn table_of(input: &Input) -> Option<&str> {
+    source_table(input).or(input.resource_arn.as_deref().map(lookback_client::body::table_name))
 }
 
 fn is_invalid(answer: &Answer) -> bool {
@@ -188,8 +191,8 @@ pub fn judge_passed_over(session: &mut Session<'_>, outcome: &Result<(), Stop>) 
     let Some((request, answer, finding)) = impossible else {
         return;
     };
-    let operation = request.operation.clone();
+    let operation = request.operation;
     let last = session.calls.last_exchange.replace((request, Some(answer)));
-    session.record_mismatch(session.of_any_step(&operation, finding));
+    session.record_mismatch(session.of_any_step(operation, finding));
     session.calls.last_exchange = last;
 }

@@ -14,6 +14,9 @@ use std::time::Duration;
 
 use lookback_case_format::case::generated;
 use lookback_case_format::program::{Action, Program, flattened};
+use lookback_client::Operation::{
+    self, DescribeBackup, DescribeExport, DescribeImport, DescribeTable, ListBackups, ListTagsOfResource,
+};
 use lookback_client::wait::Wait;
 use lookback_findings::finding::Finding;
 use lookback_findings::margins::{DESCRIPTION_STALE_S, INDEX_WITHIN_S};
@@ -56,9 +59,9 @@ const LISTING_STALE_S: f64 = 60.0;
 pub const STUCK_POLLS_MAX: usize = 8;
 
 /// Whether a response says that the service is still working on something.
-pub fn is_pending(operation: &str, answer: &Answer) -> bool {
+pub fn is_pending(operation: Operation, answer: &Answer) -> bool {
     // An item may have any value.
-    if is_item_operation(operation) && answer.is_ok() {
+    if operation.is_about_items() && answer.is_ok() {
         return false;
     }
     let text = String::from_utf8_lossy(&answer.raw.body);
@@ -66,18 +69,12 @@ pub fn is_pending(operation: &str, answer: &Answer) -> bool {
     ["ING\"", "IN_PROGRESS", "backfilling"].iter().any(|marker| text.contains(marker))
 }
 
-pub fn is_item_operation(operation: &str) -> bool {
-    operation.contains("Item") || matches!(operation, "Query" | "Scan")
-}
-
 /// The seconds after which an unchanged response without a pending status counts as final; `None` if that is unknown.
-fn final_after_s(operation: &str, answer: &Answer) -> Option<f64> {
+fn final_after_s(operation: Operation, answer: &Answer) -> Option<f64> {
     match operation {
-        "DescribeTable" | "DescribeBackup" | "DescribeExport" | "DescribeImport" if answer.is_ok() => {
-            Some(DESCRIPTION_STALE_S)
-        }
-        "ListTagsOfResource" | "ListBackups" => Some(LISTING_STALE_S),
-        _ if is_item_operation(operation) && answer.error() == Some("ValidationException") => Some(DESCRIPTION_STALE_S),
+        DescribeTable | DescribeBackup | DescribeExport | DescribeImport if answer.is_ok() => Some(DESCRIPTION_STALE_S),
+        ListTagsOfResource | ListBackups => Some(LISTING_STALE_S),
+        _ if operation.is_about_items() && answer.error() == Some("ValidationException") => Some(DESCRIPTION_STALE_S),
         _ => None,
     }
 }
@@ -87,7 +84,7 @@ fn final_after_s(operation: &str, answer: &Answer) -> Option<f64> {
 pub fn estimated_idle_s(program: &Program) -> f64 {
     let polls = flattened(&program.steps).into_iter().map(|step| match step {
         Action::Call(call) if call.until.is_some() => {
-            let limit_s = if call.call.starts_with("Describe") {
+            let limit_s = if call.call.is_describe() {
                 DESCRIPTION_STALE_S
             } else if call.else_unspecified.is_some() || call.not_promised.is_some() {
                 GIVE_UP_UNCHANGED_S
@@ -201,7 +198,7 @@ impl Poll {
         let wait_s_max = session.env.options.wait_s_max;
         let case_remaining_s = self.within_s - self.earlier_invocations_s;
         let extended_s = case_remaining_s.min(wait_s_max).max(self.allowed_s);
-        let operation = &request.operation;
+        let operation = request.operation;
         if is_pending(operation, answer) || work_in_progress(operation, answer).is_some() {
             self.last_answer = None;
             let stuck_polls = &session.env.shared().stuck_polls;
@@ -223,7 +220,7 @@ impl Poll {
         let unchanged_s = self.elapsed_at_request_s - since_s;
         // A poll with a limit of an hour or more waits for a change that no status announces, so its response is never
         // final.
-        let final_s = final_after_s(&request.operation, answer)
+        let final_s = final_after_s(request.operation, answer)
             .filter(|final_s| *final_s <= wait_s_max && self.within_s < SUSPENDABLE_S_MIN);
         if !self.can_fail || (final_s.is_none() && case_remaining_s > wait_s_max) {
             return unchanged_s > GIVE_UP_UNCHANGED_S;
@@ -284,7 +281,7 @@ impl Poll {
     async fn pause_in_overtime(&mut self, session: &Session<'_>) -> bool {
         let journal = session.env.journal;
         let last = session.calls.last_answered();
-        let work = last.and_then(|(request, answer)| work_in_progress(&request.operation, answer));
+        let work = last.and_then(|(request, answer)| work_in_progress(request.operation, answer));
         // On a real clock, the run's own limit may have ended the poll.
         let has_time = self.has_movable_clock || !self.is_limited_by_run();
         let is_due = work.is_some() && self.can_fail && !self.is_strict && has_time;

@@ -19,8 +19,12 @@
 use std::time::Duration;
 
 use lookback_case_format::case::Expectation;
+use lookback_client::Operation::{
+    self, CreateBackup, DeleteBackup, DeleteTable, DescribeBackup, DescribeContinuousBackups, ExportTableToPointInTime,
+    ImportTable, ListBackups, ListExports, ListImports, RestoreTableFromBackup, RestoreTableToPointInTime, TagResource,
+    UntagResource, UpdateContinuousBackups, UpdateTable,
+};
 use lookback_client::Request;
-use lookback_client::retry::is_read;
 use lookback_differential::stale::{Change, ItemStates, is_eventually_consistent};
 use lookback_findings::finding::{Finding, Got, Wanted};
 use lookback_findings::json::Json;
@@ -35,9 +39,9 @@ use crate::run::Answer;
 /// A known kind of temporarily stale response.
 struct PropagationDelay {
     /// The operations that start the delay; empty if the error itself shows that the condition is temporary.
-    started_by: &'static [&'static str],
+    started_by: &'static [Operation],
     /// The affected operations.
-    affects: &'static [&'static str],
+    affects: &'static [Operation],
     /// The maximum duration, in seconds.
     within_s: f64,
     /// Whether an unexpected response looks like this delay.
@@ -48,14 +52,14 @@ const DELAYS: [PropagationDelay; 10] = [
     // Continuous backups of a new table are still being set up.
     PropagationDelay {
         started_by: &[],
-        affects: &["CreateBackup", "UpdateContinuousBackups"],
+        affects: &[CreateBackup, UpdateContinuousBackups],
         within_s: 90.0,
         matches_answer: |answer, _| answer.error() == Some("ContinuousBackupsUnavailableException"),
     },
     // A tag update in progress blocks the deletion of its table.
     PropagationDelay {
         started_by: &[],
-        affects: &["DeleteTable"],
+        affects: &[DeleteTable],
         within_s: 60.0,
         matches_answer: |answer, _| {
             answer.error() == Some("ResourceInUseException") && says(answer, "tags are being updated")
@@ -64,7 +68,7 @@ const DELAYS: [PropagationDelay; 10] = [
     // A new index may refuse its deletion until its backfill has begun (record 20.13).
     PropagationDelay {
         started_by: &[],
-        affects: &["UpdateTable"],
+        affects: &[UpdateTable],
         within_s: 120.0,
         matches_answer: |answer, expectation| {
             answer.error() == Some("ResourceInUseException")
@@ -76,14 +80,14 @@ const DELAYS: [PropagationDelay; 10] = [
     // hide that.
     PropagationDelay {
         started_by: &[],
-        affects: &["TagResource", "UntagResource"],
+        affects: &[TagResource, UntagResource],
         within_s: 60.0,
         matches_answer: |answer, _| answer.error() == Some("LimitExceededException"),
     },
     // Point-in-time recovery is enabled, but not usable yet.
     PropagationDelay {
-        started_by: &["UpdateContinuousBackups"],
-        affects: &["RestoreTableToPointInTime", "ExportTableToPointInTime"],
+        started_by: &[UpdateContinuousBackups],
+        affects: &[RestoreTableToPointInTime, ExportTableToPointInTime],
         within_s: 90.0,
         matches_answer: |answer, _| {
             let names = [
@@ -95,35 +99,35 @@ const DELAYS: [PropagationDelay; 10] = [
         },
     },
     PropagationDelay {
-        started_by: &["UpdateContinuousBackups"],
-        affects: &["DescribeContinuousBackups"],
+        started_by: &[UpdateContinuousBackups],
+        affects: &[DescribeContinuousBackups],
         within_s: 10.0,
         matches_answer: is_unexpected_success_body,
     },
     // The name of a deleted table is not free yet.
     PropagationDelay {
-        started_by: &["DeleteTable"],
-        affects: &["RestoreTableFromBackup", "RestoreTableToPointInTime"],
+        started_by: &[DeleteTable],
+        affects: &[RestoreTableFromBackup, RestoreTableToPointInTime],
         within_s: 60.0,
         matches_answer: |answer, expectation| {
             answer.error() == Some("TableAlreadyExistsException") && !expectation.wants_error()
         },
     },
     PropagationDelay {
-        started_by: &["CreateBackup", "DeleteBackup"],
-        affects: &["ListBackups"],
+        started_by: &[CreateBackup, DeleteBackup],
+        affects: &[ListBackups],
         within_s: 10.0,
         matches_answer: is_unexpected_success_body,
     },
     PropagationDelay {
-        started_by: &["ExportTableToPointInTime", "ImportTable"],
-        affects: &["ListExports", "ListImports"],
+        started_by: &[ExportTableToPointInTime, ImportTable],
+        affects: &[ListExports, ListImports],
         within_s: 10.0,
         matches_answer: is_unexpected_success_body,
     },
     PropagationDelay {
-        started_by: &["DeleteBackup"],
-        affects: &["DescribeBackup"],
+        started_by: &[DeleteBackup],
+        affects: &[DescribeBackup],
         within_s: 10.0,
         matches_answer: |answer, _| answer.is("/BackupDescription/BackupDetails/BackupStatus", "DELETED"),
     },
@@ -139,14 +143,14 @@ fn is_unexpected_success_body(answer: &Answer, expectation: &Expectation) -> boo
 }
 
 /// If the response itself says that the operation is not possible yet: for how many seconds that may last.
-pub fn temporary_error_s(operation: &str, answer: &Answer) -> Option<f64> {
+pub fn temporary_error_s(operation: Operation, answer: &Answer) -> Option<f64> {
     let mut delays = DELAYS.iter().filter(|it| it.started_by.is_empty());
     let delay =
         delays.find(|it| it.affects.contains(&operation) && (it.matches_answer)(answer, &Expectation::default()))?;
     Some(delay.within_s)
 }
 
-pub fn starts_delay(operation: &str) -> bool {
+pub fn starts_delay(operation: Operation) -> bool {
     DELAYS.iter().any(|delay| delay.started_by.contains(&operation))
 }
 
@@ -176,15 +180,16 @@ async fn delay_left_s(session: &Session<'_>, expectation: &Expectation) -> Resul
         let is_repeated = session.env.journal.flag("repeats_stale_read", may_lag);
         return Ok(is_repeated.then_some(INDEX_WITHIN_S));
     }
-    let Some(delay) = DELAYS.iter().find(|delay| {
-        delay.affects.contains(&request.operation.as_str()) && (delay.matches_answer)(answer, expectation)
-    }) else {
+    let Some(delay) = DELAYS
+        .iter()
+        .find(|delay| delay.affects.contains(&request.operation) && (delay.matches_answer)(answer, expectation))
+    else {
         return Ok(None);
     };
     if delay.started_by.is_empty() {
         return Ok(Some(delay.within_s));
     }
-    let delay_started_s = delay.started_by.iter().filter_map(|name| session.resources.timed.last_success_s.get(*name));
+    let delay_started_s = delay.started_by.iter().filter_map(|it| session.resources.timed.last_success_s.get(it));
     let Some(delay_started_s) = delay_started_s.copied().reduce(f64::max) else {
         return Ok(None);
     };
@@ -198,10 +203,10 @@ async fn delay_left_s(session: &Session<'_>, expectation: &Expectation) -> Resul
 /// filled.
 async fn may_lag(session: &Session<'_>, read: &Request, answer: &Answer) -> bool {
     let Some(response) = answer.json.as_ref().filter(|_| answer.is_ok()) else {
-        return work_in_progress(&read.operation, answer).is_some();
+        return work_in_progress(read.operation, answer).is_some();
     };
     let requests = session.env.journal.current().requests();
-    let writes = requests.iter().filter(|it| !is_read(&it.operation));
+    let writes = requests.iter().filter(|it| !it.operation.is_read());
     let changes = Vec::from_iter(writes.map(|it| Change { pause: Duration::ZERO, request: Request::clone(it) }));
     let identities = &session.env.target.describe().identities;
     let states = ItemStates::of(identities, &changes, read).await;

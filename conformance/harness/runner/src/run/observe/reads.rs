@@ -1,5 +1,6 @@
 //! Requests that are repeated until their work is done: the pages of a Scan, and what a batch has left unprocessed.
 
+use lookback_client::Operation::{BatchGetItem, DeleteItem, GetItem, PutItem, Scan};
 use lookback_client::Request;
 use lookback_client::pagination::Cursors;
 use lookback_findings::finding::{Finding, Wanted};
@@ -17,15 +18,15 @@ const UNPROCESSED_S_MAX: f64 = 60.0;
 
 pub fn get_item(table: &str, key: &Value) -> Request {
     let input = json!({ "TableName": table, "Key": key, "ConsistentRead": true });
-    Request::of("GetItem", &input)
+    Request::of(GetItem, &input)
 }
 
 pub fn put_item(table: &str, item: &Value) -> Request {
-    Request::of("PutItem", &json!({ "TableName": table, "Item": item }))
+    Request::of(PutItem, &json!({ "TableName": table, "Item": item }))
 }
 
 pub fn delete_item(table: &str, key: &Value) -> Request {
-    Request::of("DeleteItem", &json!({ "TableName": table, "Key": key }))
+    Request::of(DeleteItem, &json!({ "TableName": table, "Key": key }))
 }
 
 impl Session<'_> {
@@ -37,7 +38,7 @@ impl Session<'_> {
         };
         let (mut items, mut cursors) = (Vec::new(), Cursors::default());
         loop {
-            let mut answer = Answer::new(send_read(self, "Scan", &input).await?.raw);
+            let mut answer = Answer::new(send_read(self, Scan, &input).await?.raw);
             let body = answer.json.as_mut().filter(|_| answer.raw.status == 200);
             let Some(Value::Array(page)) = body.and_then(|it| it.get_mut("Items")) else {
                 let finding = Finding::at("", Wanted::ScannedItems, (&answer).into());
@@ -60,7 +61,7 @@ impl Session<'_> {
         mut on_item: impl FnMut(&Value),
     ) -> Result<(Request, Answer), Stop> {
         let input = json!({ "RequestItems": { table: { "Keys": keys, "ConsistentRead": true } } });
-        let request = Request::of("BatchGetItem", &input);
+        let request = Request::of(BatchGetItem, &input);
         let on_page = |answer: &Answer| {
             let items = answer.at("/Responses").map_or(&[][..], |it| it.list(table));
             items.iter().for_each(&mut on_item);
@@ -90,7 +91,7 @@ impl Session<'_> {
             let Some(remaining) = remaining.filter(|tables| tables.values().any(has_work)) else {
                 return Ok(answer);
             };
-            let next = Request::of(&request.operation, &json!({ "RequestItems": remaining }));
+            let next = Request::of(request.operation, &json!({ "RequestItems": remaining }));
             if next.body.len() >= request.body.len() {
                 let poll = stall_poll.get_or_insert_with(|| Poll::new(self, UNPROCESSED_S_MAX, None));
                 if !poll.pause(self).await? {

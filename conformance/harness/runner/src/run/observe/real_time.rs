@@ -12,7 +12,7 @@ use lookback_client::wait::grace::{Awaited, GRACE, SHORT_GRACE};
 use lookback_differential::stale::is_eventually_consistent;
 
 use super::filling::read_index;
-use super::poll::{STUCK_POLLS_MAX, is_item_operation, is_pending};
+use super::poll::{STUCK_POLLS_MAX, is_pending};
 use super::session::Session;
 use crate::run::Shared;
 
@@ -50,7 +50,7 @@ impl RealTime {
 
     /// Pauses before the next request. Returns `false` instead if no time is left.
     pub async fn pause(&mut self, session: &Session<'_>) -> bool {
-        let operation = session.calls.last_request().map_or("", |it| &it.operation);
+        let operation = session.calls.last_request().map(|it| it.operation).unwrap_or_default();
         let is_pending = is_at_work(session);
         let expects_change = match is_pending {
             true => {
@@ -65,12 +65,12 @@ impl RealTime {
         }
         let awaited = match session.calls.last_request() {
             Some(read) if is_eventually_consistent(read) => Awaited::Items,
-            _ => Awaited::Response(operation.to_owned()),
+            _ => Awaited::Response(operation.to_string()),
         };
         let may_help = self.shared.graces.may_help(&awaited);
         // Once a case has found wrong items, more of them are no sign of a delay, and could not change its verdict.
         let is_settled =
-            is_item_operation(operation) && session.env.journal.current().failures().any(|it| it.has_wrong_items());
+            operation.is_about_items() && session.env.journal.current().failures().any(|it| it.has_wrong_items());
         let grace = if self.can_fail && may_help && !is_pending && !is_settled { GRACE } else { SHORT_GRACE };
         self.in_grace = (self.can_fail && !is_pending).then_some(awaited);
         session.env.release_slot_after(&self.wait);
@@ -101,7 +101,7 @@ impl RealTime {
 /// Whether the last response says that the service is still working on something.
 fn is_at_work(session: &Session<'_>) -> bool {
     match &session.calls.last_exchange {
-        Some((request, Some(answer))) => is_pending(&request.operation, answer),
+        Some((request, Some(answer))) => is_pending(request.operation, answer),
         _ => false,
     }
 }
@@ -110,7 +110,7 @@ fn is_at_work(session: &Session<'_>) -> bool {
 /// only follows.
 fn awaits_expiry(session: &Session<'_>) -> bool {
     let request = session.calls.last_request();
-    request.is_some_and(|it| is_item_operation(&it.operation) && read_index(it).is_none())
+    request.is_some_and(|it| it.operation.is_about_items() && read_index(it).is_none())
 }
 
 impl Drop for RealTime {

@@ -5,28 +5,31 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lookback_client::Operation::{
+    self, CreateBackup, ExportTableToPointInTime, ImportTable, RestoreTableFromBackup, RestoreTableToPointInTime,
+    UpdateContinuousBackups, UpdateTimeToLive,
+};
 use lookback_client::Request;
-use lookback_findings::json::body_of;
 use serde_json::Value;
 
 /// The requests of these operations are few, and name only a source and settings.
-const OPERATIONS: [&str; 7] = [
-    "CreateBackup",
-    "ExportTableToPointInTime",
-    "ImportTable",
-    "RestoreTableFromBackup",
-    "RestoreTableToPointInTime",
-    "UpdateContinuousBackups",
-    "UpdateTimeToLive",
+const OPERATIONS: [Operation; 7] = [
+    CreateBackup,
+    ExportTableToPointInTime,
+    ImportTable,
+    RestoreTableFromBackup,
+    RestoreTableToPointInTime,
+    UpdateContinuousBackups,
+    UpdateTimeToLive,
 ];
 
 /// An operation with what its request asks for, whichever table it is about.
-type RequestForm = (String, BTreeSet<String>);
+type RequestForm = (Operation, BTreeSet<String>);
 
 /// A valid request that was called not implemented, although one of the same form has succeeded.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PartialRefusal {
-    pub operation: String,
+    pub operation: Operation,
     /// The ids of the two cases.
     pub served_in: String,
     pub refused_in: String,
@@ -56,7 +59,7 @@ impl Refusals {
     pub fn partial(&self) -> Vec<PartialRefusal> {
         let partial = self.refused.iter().filter_map(|(case_id, form)| {
             Some(PartialRefusal {
-                operation: form.0.clone(),
+                operation: form.0,
                 served_in: self.served.get(form)?.clone(),
                 refused_in: case_id.clone(),
             })
@@ -66,10 +69,10 @@ impl Refusals {
 }
 
 fn form_of(request: &Request) -> Option<RequestForm> {
-    OPERATIONS.contains(&request.operation.as_str()).then(|| {
+    OPERATIONS.contains(&request.operation).then(|| {
         let mut fields = BTreeSet::from([format!("{:?}", request.caller)]);
-        add_fields(&mut fields, "", &body_of(request));
-        (request.operation.clone(), fields)
+        add_fields(&mut fields, "", &request.body.json());
+        (request.operation, fields)
     })
 }
 

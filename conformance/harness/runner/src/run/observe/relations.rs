@@ -7,9 +7,9 @@ use std::collections::BTreeSet;
 
 use lookback_case_format::program::Program;
 use lookback_checker::relations::{self, Exchange, Relations};
+use lookback_client::Operation;
 use lookback_client::{Caller, Request};
 use lookback_findings::finding::{Finding, Got, Wanted};
-use lookback_findings::json::body_of;
 
 use crate::run::Answer;
 
@@ -34,22 +34,21 @@ impl<'a> CitedRelations<'a> {
         Self { clauses, relations: Relations::of_tables(prefix) }
     }
 
-    pub fn concern(&self, operation: &str) -> bool {
-        !self.clauses.is_empty() && relations::concerns(operation)
+    pub fn concern(&self, operation: Operation) -> bool {
+        !self.clauses.is_empty() && relations::concerns(operation.name())
     }
 
     /// A finding for each relation that a response breaks.
     pub fn judge(&mut self, request: &Request, answer: &Answer) -> Vec<Finding> {
-        let operation = &*request.operation;
+        let operation = request.operation;
         let is_rejected = !answer.is_ok() && answer.raw.status < 500;
         if is_rejected || !self.concern(operation) {
             return Vec::new();
         }
-        let input = body_of(request);
-        let tables = ["TableName", "TableArn", "SourceTableName", "SourceTableArn"];
+        let input = request.body.json();
         let breaches = self.relations.judge(&Exchange {
             id: 0,
-            operation,
+            operation: operation.name(),
             input: &input,
             output: answer.json.as_ref().filter(|_| answer.is_ok()),
             scope: match request.caller {
@@ -57,12 +56,12 @@ impl<'a> CitedRelations<'a> {
                 Caller::OtherAccount => 1,
                 Caller::OtherRegion => 2,
             },
-            table: tables.iter().find_map(|it| input.get(it)?.as_str()),
+            table: request.input().source_table.as_deref(),
             is_undisturbed: true,
             sent_us: 0,
             returned_us: 0,
         });
-        let is_poll = operation.starts_with("Describe") || operation.starts_with("List");
+        let is_poll = operation.is_describe() || operation.is_listing();
         let mut findings = Vec::new();
         for breach in breaches {
             // Whether a poll sees a job in progress depends on latency, and a verdict must not.

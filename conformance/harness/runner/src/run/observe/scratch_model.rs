@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use lookback_client::Operation::{self, CreateTable};
 use lookback_client::{Request, Target};
 use lookback_findings::json::Json;
 use serde_json::Value;
@@ -22,12 +23,12 @@ pub struct Keyed {
 
 /// The items after a write on a model that holds only them. `None` if it rejects the write, or in a build without the
 /// model.
-pub async fn on_the_model(before: &[Keyed], operation: &str, input: &Value) -> Option<Vec<Option<Value>>> {
+pub async fn on_the_model(before: &[Keyed], operation: Operation, input: &Value) -> Option<Vec<Option<Value>>> {
     let model = Box::new(lookback_in_process::model::Model::new(Default::default()));
     for keyed in before {
         let mut definition = keyed.definition.clone();
         definition.set("TableName", &*keyed.table);
-        call(&*model, Request::of("CreateTable", &definition)).await?;
+        call(&*model, Request::of(CreateTable, &definition)).await?;
         model.wait(CREATION).await.ok()?;
         if let Some(item) = &keyed.item {
             call(&*model, put_item(&keyed.table, item)).await?;
@@ -46,7 +47,7 @@ pub async fn on_the_model(before: &[Keyed], operation: &str, input: &Value) -> O
 async fn call(model: &dyn Target, mut request: Request) -> Option<Answer> {
     if String::from_utf8_lossy(&request.body).contains(":table/") {
         let arn_start = regex::bytes::Regex::new(r#""arn:[^"]*?:table/"#).ok()?;
-        request.body = arn_start.replace_all(&request.body, b"\"").into_owned();
+        request.body = arn_start.replace_all(&request.body, b"\"").into_owned().into();
     }
     model.call(&request).await.ok().map(Answer::new)
 }

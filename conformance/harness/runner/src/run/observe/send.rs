@@ -3,15 +3,14 @@
 use std::sync::Arc;
 
 use lookback_account::shared_bucket::needs_own_bucket;
+use lookback_client::Operation::{self, CreateBackup, CreateTable, Query, Scan};
 use lookback_client::ledger::Resource;
 use lookback_client::retry::{after_lost_connection, is_limited_per_minute};
 use lookback_client::{RawAnswer, Request, Unreachable};
 use lookback_findings::finding::{Finding, Findings, Got, Place, StepId, Wanted, reads_items};
-use lookback_findings::json::{Json, body_of};
 use lookback_findings::verdict::reason::{Prerequisite, ReasonKind};
 use lookback_judge::journal::wire::{Received, RecordedRequest};
 use lookback_judge::journal::{Fact, Sender, SentCall, Stop, Weight};
-use lookback_judge::transcript::requests::is_read;
 use serde_json::Value;
 
 use super::control::before_request;
@@ -56,7 +55,7 @@ fn is_concurrency_quota_error(answer: &Answer) -> bool {
 
 /// The runner's own writes of items are idempotent. Those that a case has written need not be.
 fn is_repeatable(request: &Request, is_own: bool) -> bool {
-    is_read(&request.operation) || (is_own && request.operation.contains("Item"))
+    request.operation.is_read() || (is_own && request.operation.name().contains("Item"))
 }
 
 fn stop_at(at: &Cursor, error: &Unreachable) -> Stop {
@@ -79,7 +78,7 @@ impl Session<'_> {
     }
 
     /// [`Self::send`] for a well-formed request.
-    pub async fn call(&mut self, operation: &str, input: &Value) -> Result<Answer, Stop> {
+    pub async fn call(&mut self, operation: Operation, input: &Value) -> Result<Answer, Stop> {
         self.send(Request::of(operation, input)).await
     }
 
@@ -112,10 +111,10 @@ impl Session<'_> {
         let answer = self.send_with_retries(request, written, &mut errors).await?;
         if let (Some(shadow), Some(step)) = (&mut self.observers.shadow, step) {
             let found = Box::pin(shadow.compare(&self.env, step, request, &answer)).await;
-            self.note_fields(&request.operation, found);
+            self.note_fields(request.operation, found);
         }
         self.resources.jobs.note(self.env, request, &answer);
-        let work = work_in_progress(&request.operation, &answer);
+        let work = work_in_progress(request.operation, &answer);
         self.calls.awaited = work.map(|_| (shared.clone(), awaited_since));
         if is_of_step {
             self.note_response(request, &answer);
@@ -155,7 +154,7 @@ impl Session<'_> {
         let mut quota_waited_s = 0.0;
         let mut busy_poll = None;
         let mut backoff = self.env.options.backoff();
-        let mut may_wait_a_minute = is_limited_per_minute(&request.operation);
+        let mut may_wait_a_minute = is_limited_per_minute(request.operation);
         loop {
             let further_count = self.calls.meanwhile.planned_count();
             let pacer = &mut self.calls.pacer;
@@ -168,7 +167,7 @@ impl Session<'_> {
                 && let Some(throttle) = self.calls.pacer.note(self.env, request, &answer)
             {
                 // Which call is throttled depends on timing, and known failures must be the same in every run.
-                let step = StepId::of_any_call(StepId::AT_ANY_STEP, &request.operation);
+                let step = StepId::of_any_call(StepId::AT_ANY_STEP, request.operation);
                 self.record_mismatch(self.findings(vec![throttle]).in_step(&step));
             }
             if answer.is_ok() || expected(&answer) {
@@ -205,7 +204,7 @@ impl Session<'_> {
         let error = |wanted| Finding::new(Place::Status, Wanted::words(wanted), answer.into());
         if answer.raw.status == 500 && self.observers.controls.aside.is_none() {
             let error = error("its regular response");
-            errors.retried = Some(self.of_any_step(&request.operation, error));
+            errors.retried = Some(self.of_any_step(request.operation, error));
         }
         if answer.raw.status >= 500 && !is_repeatable(request, is_own) {
             let mut failure = self.findings(vec![error("no server error")]);
@@ -224,7 +223,7 @@ impl Session<'_> {
         };
         let message = error.as_ref().and(answer.message()).map(str::to_owned);
         let created_s = answer.at("/TableDescription/CreationDateTime");
-        if let ("CreateTable", Some(created_s)) = (&*request.operation, created_s.and_then(Value::as_f64)) {
+        if let (CreateTable, Some(created_s)) = (request.operation, created_s.and_then(Value::as_f64)) {
             self.note(Fact::TableCreatedAt(created_s));
         }
         self.note(Fact::Responded { error, message, job });
@@ -244,13 +243,12 @@ impl Session<'_> {
         let is_of_step = self.observers.controls.aside.is_none();
         self.note(Fact::Call(SentCall {
             sender: if is_of_step { Sender::Step } else { Sender::Control },
-            operation: request.operation.clone(),
+            operation: request.operation,
             is_ok: raw.as_ref().is_ok_and(|it| it.status == 200),
             wire: self.env.journal.is_recorded().then(wire),
         }));
-        let is_page = is_own
-            && matches!(&*request.operation, "Scan" | "Query")
-            && !self.observers.relations.concern(&request.operation);
+        let is_page =
+            is_own && matches!(request.operation, Scan | Query) && !self.observers.relations.concern(request.operation);
         let answer = match raw {
             Ok(raw) if is_page && raw.status == 200 && raw.body.len() > ERROR_BYTES_MAX => Answer { raw, json: None },
             Ok(raw) => Answer::new(raw),
@@ -262,22 +260,22 @@ impl Session<'_> {
         };
         self.resources.created.note(request, Some(&answer));
         // No step looks at these items again, and cloning them is slow.
-        let is_read = is_own && answer.is_ok() && reads_items(&request.operation);
+        let is_read = is_own && answer.is_ok() && reads_items(request.operation);
         let last_answer = Answer { raw: answer.raw.clone(), json: answer.json.as_ref().filter(|_| !is_read).cloned() };
         self.calls.last_exchange = Some((request.clone(), Some(last_answer)));
         if is_of_step {
             for breach in self.observers.relations.judge(request, &answer) {
-                let findings = self.of_any_step(&request.operation, breach);
+                let findings = self.of_any_step(request.operation, breach);
                 self.note(Fact::Wrong(Weight::Relation, findings));
             }
         }
         if answer.is_ok() {
             self.env.lacks().note_accepted(self.env.program, request);
 
-            if propagation::starts_delay(&request.operation) {
+            if propagation::starts_delay(request.operation) {
                 let now_s = self.env.clock_s().await?;
                 let last_success_s = &mut self.resources.timed.last_success_s;
-                last_success_s.insert(request.operation.clone(), now_s);
+                last_success_s.insert(request.operation, now_s);
             }
         }
         Ok(answer)
@@ -312,12 +310,11 @@ impl Session<'_> {
     /// Deletes the backups that CreateBackup made in attempts that got HTTP 5xx: a case that counts a hundred backups
     /// would otherwise rarely pass. `answer` is that of the last attempt.
     async fn delete_duplicate_backups(&mut self, request: &Request, answer: &Answer) {
-        if request.operation != "CreateBackup" || !answer.is_ok() {
+        if request.operation != CreateBackup || !answer.is_ok() {
             return;
         }
-        let body = body_of(request);
         // The table may be given by its ARN.
-        let table = body.text("TableName").and_then(|it| it.rsplit('/').next());
+        let table = request.input().table_name.as_ref().and_then(|it| it.rsplit('/').next());
         let unknown = Resource::BackupsOf(request.caller, table.unwrap_or_default().to_owned());
         let backoff = self.env.options.backoff();
         self.resources.created.remove(self.env.target, &unknown, &backoff).await;
@@ -334,7 +331,7 @@ impl Session<'_> {
         match answer.not_implemented().filter(|_| is_well_formed) {
             Some(why) => {
                 self.env.lacks().note_unimplemented(request, answer);
-                let reason = ReasonKind::of_refused(&request.operation).because(format!(": {why}"));
+                let reason = ReasonKind::of_refused(request.operation).because(format!(": {why}"));
                 Err(Stop::Unsupported(reason))
             }
             None => Ok(()),

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use jiff::fmt::rfc2822::DateTimeParser;
 use lookback_case_format::program::DAY_S;
+use lookback_client::Operation::ListTables;
 use lookback_client::{Request, Target, Unreachable};
 use serde_json::json;
 
@@ -11,7 +12,7 @@ use crate::run::Answer;
 
 /// The target's time in whole seconds since the Unix epoch, from the Date header, or else from [`Target::now`].
 pub async fn service_now_s(target: &dyn Target) -> Result<f64, Unreachable> {
-    let request = Request::of("ListTables", &json!({ "Limit": 1 }));
+    let request = Request::of(ListTables, &json!({ "Limit": 1 }));
     let answer = target.call(&request).await.map(Answer::new);
     let date = answer.ok().and_then(|answer| {
         let text = answer.header("date")?.to_owned();

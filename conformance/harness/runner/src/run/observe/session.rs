@@ -3,6 +3,7 @@
 use lookback_case_format::bind::Bindings;
 use lookback_case_format::pattern::difference::shortened;
 use lookback_client::Caller;
+use lookback_client::Operation;
 use lookback_differential::fields::FieldComparison;
 use lookback_findings::finding::{Finding, Findings, Got, StepId, Wanted};
 use lookback_findings::verdict::trail::CheckSubject;
@@ -130,7 +131,7 @@ impl<'a> Session<'a> {
     }
 
     /// A finding of the last call that names no step, because timing decides which one shows it.
-    pub fn of_any_step(&self, operation: &str, finding: Finding) -> Findings {
+    pub fn of_any_step(&self, operation: Operation, finding: Finding) -> Findings {
         let step = StepId::of_any_call("steps/any", operation);
         self.findings(vec![finding]).in_step(&step)
     }
@@ -144,7 +145,7 @@ impl<'a> Session<'a> {
     }
 
     /// Notes fields that differ from the reference model's. They fail no case.
-    pub fn note_fields(&mut self, operation: &str, comparisons: Vec<FieldComparison>) {
+    pub fn note_fields(&mut self, operation: Operation, comparisons: Vec<FieldComparison>) {
         for comparison in comparisons {
             match comparison {
                 FieldComparison::Equal => {}

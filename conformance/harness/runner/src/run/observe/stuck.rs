@@ -12,13 +12,11 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use lookback_case_format::case::Case;
 use lookback_case_format::corpus::{Corpus, Source};
+use lookback_client::Operation;
 use lookback_client::Request;
-use lookback_client::ledger::created_table_pointer;
-use lookback_findings::json::{Json, body_of};
 use lookback_findings::sync::lock;
 use lookback_judge::transcript::requests::starts_job;
 use lookback_launch::unfinished::{self, Examination};
-use lookback_protocol::wire::Operation;
 use lookback_reporting::incidents::Incident;
 use tokio::time::Instant;
 
@@ -34,11 +32,12 @@ const LATER_WAIT_MIN: Duration = Duration::from_secs(2);
 const BULK_REAL_TIME_MIN: Duration = Duration::from_secs(600);
 /// How many times as long as a comparable one a job may take.
 const SLOWNESS_MAX: u32 = 10;
-const SUBJECTS: [&str; 4] = ["TableName", "BackupArn", "ExportArn", "ImportArn"];
+const JOB_POLLS: [Operation; 4] =
+    [Operation::DescribeTable, Operation::DescribeBackup, Operation::DescribeExport, Operation::DescribeImport];
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct WorkKind {
-    operation: String,
+    operation: Operation,
     has_bulk_data: bool,
     /// Whether its case injects faults, after which a job may be stuck for reasons of its own.
     has_faults: bool,
@@ -48,7 +47,7 @@ struct WorkKind {
 #[derive(Debug, Default)]
 pub struct JobHistory {
     /// The shortest real time in which a job has ended, by its operation and whether it had bulk data.
-    fastest: Mutex<BTreeMap<(String, bool), Duration>>,
+    fastest: Mutex<BTreeMap<(Operation, bool), Duration>>,
     stuck: Mutex<BTreeSet<WorkKind>>,
 }
 
@@ -56,7 +55,7 @@ impl JobHistory {
     /// The real time that a job deserves, if the service has ended a comparable one.
     fn allowance(&self, kind: &WorkKind) -> Option<Duration> {
         let fastest = lock(&self.fastest);
-        let took = fastest.get(&(kind.operation.clone(), kind.has_bulk_data))?;
+        let took = fastest.get(&(kind.operation, kind.has_bulk_data))?;
         Some(*took * SLOWNESS_MAX)
     }
 }
@@ -65,19 +64,20 @@ impl JobHistory {
 #[derive(Default)]
 pub struct Jobs(BTreeMap<String, (WorkKind, Instant)>);
 
+/// The name or the ARN of what a poll asks about.
 fn subject(request: &Request) -> Option<String> {
-    let is_listing = request.operation == "ListBackups";
-    let input = (is_listing || request.operation.starts_with("Describe")).then(|| body_of(request))?;
-    Some(SUBJECTS.iter().find_map(|it| input.text(it))?.to_owned())
+    let is_poll = request.operation == Operation::ListBackups || request.operation.is_describe();
+    let input = is_poll.then(|| request.input())?;
+    input.table_name.as_deref().or(input.job_arn()).map(str::to_owned)
 }
 
 fn suspected_incident(poll: &Request, answer: &Answer) -> Option<Incident> {
-    unfinished::incident(&poll.operation, answer.json.as_ref()?)
+    unfinished::incident(poll.operation.name(), answer.json.as_ref()?)
 }
 
 /// A short case of the catalogue that starts a job of this operation, and waits for its items.
-fn plainest_case(operation: &str) -> Option<Case> {
-    let id = match Operation::from_name(operation)? {
+fn plainest_case(operation: Operation) -> Option<Case> {
+    let id = match operation {
         Operation::CreateBackup | Operation::RestoreTableFromBackup => "restore/empty-table",
         Operation::RestoreTableToPointInTime => "pitr-restore/latest-holds-what-is-older-than-the-enable",
         Operation::ExportTableToPointInTime => "export-format/version-of-a-full-export",
@@ -94,23 +94,21 @@ fn plainest_case(operation: &str) -> Option<Case> {
 impl Jobs {
     /// Notes the job that a call has started, or how long one has taken that it shows to have ended.
     pub(super) fn note(&mut self, env: Env<'_>, request: &Request, answer: &Answer) {
-        let operation = request.operation.as_str();
+        let operation = request.operation;
         let program = env.program;
         if !answer.is_ok() || !env.may_need_real_time() {
             return;
         }
-        let described = operation.strip_prefix("Describe");
-        if starts_job(operation) || ["CreateTable", "DeleteTable"].contains(&operation) {
-            let input = body_of(request);
-            let table = input.text(created_table_pointer(operation).unwrap_or("TableName"));
+        if starts_job(operation) || [Operation::CreateTable, Operation::DeleteTable].contains(&operation) {
+            let table = request.input().new_or_named_table();
             let name = job_arn(answer).and_then(|it| it.as_str()).or(table);
             let kind = WorkKind {
-                operation: operation.to_owned(),
+                operation,
                 has_bulk_data: program.has_bulk_data(),
                 has_faults: program.faults().next().is_some(),
             };
             self.0.extend(name.map(|it| (it.to_owned(), (kind, Instant::now()))));
-        } else if matches!(described, Some("Table" | "Backup" | "Export" | "Import"))
+        } else if JOB_POLLS.contains(&operation)
             && work_in_progress(operation, answer).is_none()
             && let Some((kind, began)) = subject(request).and_then(|it| self.0.remove(&it))
         {
@@ -151,7 +149,7 @@ impl Session<'_> {
             return self.is_stuck_again(waited);
         };
         if history.allowance(kind).is_none() && !kind.has_bulk_data {
-            self.run_plainest_case(&kind.operation, waited / SLOWNESS_MAX).await;
+            self.run_plainest_case(kind.operation, waited / SLOWNESS_MAX).await;
         }
         let is_stuck = history.allowance(kind).is_some_and(|it| waited > it);
         if is_stuck {
@@ -207,7 +205,7 @@ impl Session<'_> {
     }
 
     /// Gives the service a comparable job. Only its duration counts.
-    fn run_plainest_case<'s>(&'s self, operation: &'s str, limit: Duration) -> BoxFuture<'s, ()> {
+    fn run_plainest_case<'s>(&'s self, operation: Operation, limit: Duration) -> BoxFuture<'s, ()> {
         Box::pin(async move {
             let Some(case) = plainest_case(operation) else {
                 return;
@@ -230,10 +228,10 @@ mod tests {
 
     #[test]
     fn each_operation_that_starts_a_job_has_a_case_that_calls_it() {
-        let operations = Operation::ALL.iter().map(|it| it.name());
-        let starting = operations.filter(|it| starts_job(it));
-        for operation in starting.chain(["CreateTable", "DeleteTable"]) {
-            let case = plainest_case(operation).expect(operation);
+        let operations = Operation::ALL.iter().copied();
+        let starting = operations.filter(|it| starts_job(*it));
+        for operation in starting.chain([Operation::CreateTable, Operation::DeleteTable]) {
+            let case = plainest_case(operation).expect(operation.name());
             assert!(case.program().has_call(operation), "{operation}");
         }
     }

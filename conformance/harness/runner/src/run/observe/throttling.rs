@@ -24,6 +24,10 @@ use std::time::Duration;
 
 use lookback_case_format::case::rates::QUIET_S;
 use lookback_case_format::program::Program;
+use lookback_client::Operation::{
+    self, CreateBackup, DeleteBackup, DescribeBackup, DescribeContinuousBackups, ListBackups, ListTagsOfResource,
+    RestoreTableFromBackup,
+};
 use lookback_client::pace::per_second;
 use lookback_client::{Description, Request};
 use lookback_findings::finding::{Finding, Got, Place, Wanted};
@@ -37,14 +41,14 @@ use crate::run::{Answer, Options, Shared, Slot};
 use moment::Moment;
 
 /// The operations with a documented rate, and the clauses that state it.
-const RATE_CLAUSES: [(&str, &str); 7] = [
-    ("CreateBackup", "RATE-001"),
-    ("DeleteBackup", "RATE-002"),
-    ("DescribeBackup", "RATE-003"),
-    ("ListBackups", "RATE-004"),
-    ("RestoreTableFromBackup", "RATE-005"),
-    ("DescribeContinuousBackups", "RATE-006"),
-    ("ListTagsOfResource", "RATE-015"),
+const RATE_CLAUSES: [(Operation, &str); 7] = [
+    (CreateBackup, "RATE-001"),
+    (DeleteBackup, "RATE-002"),
+    (DescribeBackup, "RATE-003"),
+    (ListBackups, "RATE-004"),
+    (RestoreTableFromBackup, "RATE-005"),
+    (DescribeContinuousBackups, "RATE-006"),
+    (ListTagsOfResource, "RATE-015"),
 ];
 /// The clauses by which a job uses none of a table's capacity. The calls of their cases stay within that capacity.
 const CAPACITY_CLAUSES: [&str; 3] = ["BACKUP-CREATE-009", "RESTORE-031", "EXPORT-FULL-011"];
@@ -150,8 +154,8 @@ fn is_rate_error(answer: &Answer) -> bool {
 /// Whether a response is a throttle that the case has to judge like any other response, because a job must not cause
 /// it.
 pub(crate) fn is_caused_by_job(program: &Program, request: &Request, answer: &Answer) -> bool {
-    let uses_capacity = super::poll::is_item_operation(&request.operation)
-        || answer.error() == Some("ProvisionedThroughputExceededException");
+    let uses_capacity =
+        request.operation.is_about_items() || answer.error() == Some("ProvisionedThroughputExceededException");
     program.clause().is_some_and(|it| CAPACITY_CLAUSES.contains(&it)) && is_rate_error(answer) && uses_capacity
 }
 
@@ -168,9 +172,9 @@ fn is_exclusive(target: &Description) -> bool {
 }
 
 /// The documented calls per second of an operation, if the case is about them.
-fn cited_rate(program: &Program, operation: &str) -> Option<usize> {
+fn cited_rate(program: &Program, operation: Operation) -> Option<usize> {
     let is_cited = RATE_CLAUSES.contains(&(operation, program.clause()?));
-    let rate = per_second(operation).filter(|_| is_cited)?;
+    let rate = per_second(operation.name()).filter(|_| is_cited)?;
     Some(rate as usize)
 }
 
@@ -194,7 +198,7 @@ impl Pacer {
     /// In a paced run, waits until the rate has room for a request and for the `further_count` calls that go with it.
     pub(crate) async fn pace(&mut self, env: Env<'_>, request: &Request, further_count: usize) -> Result<(), Stop> {
         let is_paced = self.runs_alone && !env.journal.is_replay();
-        let Some(rate) = cited_rate(env.program, &request.operation).filter(|_| is_paced) else {
+        let Some(rate) = cited_rate(env.program, request.operation).filter(|_| is_paced) else {
             return Ok(());
         };
         let room = match self.room {
@@ -216,10 +220,11 @@ impl Pacer {
             return None;
         }
         env.shared().throttles.fetch_add(1, Ordering::Relaxed);
-        let operation = &request.operation;
+        let operation = request.operation;
         let is_within_rate = env.journal.flag("is_within_rate", answer.raw.is_within_rate);
         if is_within_rate && is_exclusive(env.target.describe()) {
-            env.options.note_throttles(&Throttles { below_limit: [operation.clone()].into(), ..Throttles::default() });
+            env.options
+                .note_throttles(&Throttles { below_limit: [operation.to_string()].into(), ..Throttles::default() });
         }
         let rate = cited_rate(env.program, operation)?;
         let got = format!("{}, although no second had more calls", answer.outline());

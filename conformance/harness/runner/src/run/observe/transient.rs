@@ -7,10 +7,13 @@
 
 use lookback_case_format::case::{CallStep, Expectation};
 use lookback_case_format::program::{Action, flattened};
+use lookback_client::Operation::{
+    self, CreateTable, DeleteTable, DescribeBackup, DescribeImport, DescribeTable, ImportTable, ListBackups,
+    RestoreTableFromBackup, RestoreTableToPointInTime, UpdateTable,
+};
 use lookback_client::Request;
-use lookback_client::ledger::created_table_pointer;
 use lookback_findings::finding::Finding;
-use lookback_findings::json::{Json, body_of};
+use lookback_findings::json::Json;
 use lookback_findings::verdict::reason::ReasonKind;
 use lookback_judge::journal::Stop;
 use serde_json::{Value, json};
@@ -23,12 +26,12 @@ use crate::run::Answer;
 const DURATION_MARGIN: f64 = 4.0;
 
 /// The transient status that an operation triggers.
-fn status_after(operation: &str) -> Option<&'static str> {
+fn status_after(operation: Operation) -> Option<&'static str> {
     match operation {
-        "CreateTable" | "RestoreTableFromBackup" | "RestoreTableToPointInTime" => Some("CREATING"),
-        "UpdateTable" => Some("UPDATING"),
-        "DeleteTable" => Some("DELETING"),
-        "ImportTable" => Some("IN_PROGRESS"),
+        CreateTable | RestoreTableFromBackup | RestoreTableToPointInTime => Some("CREATING"),
+        UpdateTable => Some("UPDATING"),
+        DeleteTable => Some("DELETING"),
+        ImportTable => Some("IN_PROGRESS"),
         _ => None,
     }
 }
@@ -37,9 +40,9 @@ fn status_after(operation: &str) -> Option<&'static str> {
 #[derive(Clone, Debug)]
 pub struct TransientStatus {
     status: &'static str,
-    table: Value,
+    table: String,
     /// The name of the index, where the status is that of a new index.
-    index: Option<Value>,
+    index: Option<String>,
     /// The request whose response shows the status.
     describe: Request,
     /// The target's time just before the call that triggered the status.
@@ -73,8 +76,8 @@ fn requires_status(pattern: &Value, status: &str) -> bool {
 
 /// Removes the differences that only say that a backup has become AVAILABLE, which it may at any time after
 /// CreateBackup.
-pub fn ignoring_backup_progress(operation: &str, mut differences: Vec<Finding>) -> Vec<Finding> {
-    if matches!(operation, "ListBackups" | "DescribeBackup") {
+pub fn ignoring_backup_progress(operation: Operation, mut differences: Vec<Finding>) -> Vec<Finding> {
+    if matches!(operation, ListBackups | DescribeBackup) {
         differences.retain(|it| {
             !(it.pointer().is_some_and(|it| it.ends_with("/BackupStatus"))
                 && it.wanted.is_string("CREATING")
@@ -114,7 +117,7 @@ pub fn relies_on_transient_status(steps: &[Action]) -> bool {
 impl TransientStatus {
     /// Whether a request may trigger a transient status.
     pub fn may_be_triggered_by(request: &Request) -> bool {
-        status_after(&request.operation).is_some()
+        status_after(request.operation).is_some()
     }
 
     /// The status that a request has triggered; `None` if it was rejected or triggers none.
@@ -138,7 +141,7 @@ impl TransientStatus {
 
     /// The status that such a step is about to see.
     pub fn sighted(request: &Request, triggered_at_s: f64) -> Option<Self> {
-        let creation = Request { operation: "CreateTable".to_owned(), ..request.clone() };
+        let creation = Request { operation: CreateTable, ..request.clone() };
         Some(Self { was_reported: true, ..Self::after_accepted(&creation, None, triggered_at_s)? })
     }
 
@@ -148,26 +151,24 @@ impl TransientStatus {
             return None;
         }
         // Nothing is sent, so any value can stand for the ARN.
-        let import_arn = (step.call == "ImportTable").then_some(Value::Null);
-        let request = Request::of(&step.call, &step.input);
+        let import_arn = (step.call == ImportTable).then_some(Value::Null);
+        let request = Request::of(step.call, &step.input);
         Self::after_accepted(&request, import_arn.as_ref(), 0.0)
     }
 
     /// The status that follows an accepted request, if any. `import_arn` is the import that the request has started.
     fn after_accepted(request: &Request, import_arn: Option<&Value>, triggered_at_s: f64) -> Option<Self> {
-        let status = status_after(&request.operation)?;
-        let pointer = created_table_pointer(&request.operation).unwrap_or("/TableName");
-        let body = body_of(request);
-        let table = body.pointer(pointer)?.clone();
-        let index = body.pointer("/GlobalSecondaryIndexUpdates/0/Create/IndexName");
+        let status = status_after(request.operation)?;
+        let table = request.input().new_or_named_table()?.to_owned();
+        let index = request.input().new_index.clone();
         let describe = match import_arn {
-            Some(arn) => Request::of("DescribeImport", &json!({ "ImportArn": arn })),
-            None => Request::of("DescribeTable", &json!({ "TableName": table })),
+            Some(arn) => Request::of(DescribeImport, &json!({ "ImportArn": arn })),
+            None => Request::of(DescribeTable, &json!({ "TableName": table })),
         };
         Some(Self {
             status: if index.is_some() { "CREATING" } else { status },
             table,
-            index: index.cloned(),
+            index,
             describe: describe.by(request.caller),
             triggered_at_s,
             was_reported: false,
@@ -205,7 +206,7 @@ impl TransientStatus {
             return self.is_required(expectation);
         }
         // The name of a table is taken whatever its status is.
-        let is_name_conflict = matches!(step.call.as_str(), "CreateTable" | "ImportTable") && self.status != "DELETING";
+        let is_name_conflict = matches!(step.call, CreateTable | ImportTable) && self.status != "DELETING";
         let in_use_errors = ["TableInUseException", "BackupInUseException", "ImportConflictException"];
         let expects_in_use_error = in_use_errors.iter().any(|error| expectation.allows_error(error))
             || (expectation.allows_error("ResourceInUseException") && !is_name_conflict);
@@ -236,7 +237,7 @@ impl TransientStatus {
         let status = match (table, &self.index) {
             (Some(table), Some(name)) => {
                 let mut indexes = table.list("GlobalSecondaryIndexes").iter();
-                let index = indexes.find(|index| index.get("IndexName") == Some(name));
+                let index = indexes.find(|index| index.is("IndexName", name));
                 index.and_then(|index| index.get("IndexStatus"))
             }
             (Some(table), None) => table.get("TableStatus"),
@@ -247,12 +248,12 @@ impl TransientStatus {
 
     /// Whether the request, once accepted, has given the table a new status.
     fn is_replaced_by(&self, request: &Request) -> bool {
-        let replaces = match request.operation.as_str() {
-            "DeleteTable" | "CreateTable" => true,
-            "UpdateTable" => self.index.is_none(),
+        let replaces = match request.operation {
+            DeleteTable | CreateTable => true,
+            UpdateTable => self.index.is_none(),
             _ => false,
         };
-        replaces && body_of(request).get("TableName") == Some(&self.table)
+        replaces && request.input().table_name.as_ref() == Some(&self.table)
     }
 
     /// Ends the case without a pass or a failure, because the step did not run during the status.

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lookback_case_format::program::Action;
+use lookback_client::Operation::BatchWriteItem;
 use lookback_client::{Caller, Request};
 use lookback_findings::equality::are_equal;
 use lookback_findings::finding::{Findings, reads_items};
@@ -81,7 +82,7 @@ async fn fill(session: &mut Session<'_>, name: &str, state: State, recipe: TwinR
     for items in recipe.items.chunks(BATCH_ITEMS_MAX) {
         let puts = items.iter().map(|it| json!({ "PutRequest": { "Item": it } }));
         let input = json!({ "RequestItems": { name: Value::from_iter(puts) } });
-        let batch = Request::of("BatchWriteItem", &input);
+        let batch = Request::of(BatchWriteItem, &input);
         try_write(session, batch).await.ok()?;
     }
     // A defect of batches must not change the state that the table starts in.
@@ -162,7 +163,7 @@ pub async fn next_stand_in(
 pub async fn repeat_read(session: &mut Session<'_>, step: &Action, findings: &mut Findings) {
     let last = session.calls.last_request();
     let is_sent = matches!(step, Action::Call(_) | Action::Pages(_)) && session.at.missing_variable.is_none();
-    let Some(request) = last.filter(|it| is_sent && reads_items(&it.operation)) else {
+    let Some(request) = last.filter(|it| is_sent && reads_items(it.operation)) else {
         return;
     };
     let is_read = |it: &Table| it.caller == request.caller && names_table(request, &it.name);

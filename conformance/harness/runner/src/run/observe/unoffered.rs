@@ -7,8 +7,13 @@
 use lookback_case_format::bind::mentions;
 use lookback_case_format::program::Action;
 use lookback_case_format::recovery_paths;
+use lookback_client::Access;
+use lookback_client::Operation::{
+    self, CreateBackup, DeleteBackup, DeleteResourcePolicy, DisableKinesisStreamingDestination,
+    EnableKinesisStreamingDestination, PutResourcePolicy, TagResource, UntagResource, UpdateContinuousBackups,
+    UpdateContributorInsights, UpdateKinesisStreamingDestination, UpdateTable,
+};
 use lookback_client::Request;
-use lookback_client::access::Access;
 use lookback_findings::json::Json;
 use lookback_findings::verdict::reason::ReasonKind;
 use lookback_judge::journal::Stop;
@@ -21,19 +26,19 @@ use crate::run::Answer;
 use crate::run::steps::files::into_answer;
 
 /// The operations besides reads after which each table and each copy has the same items as without them.
-const LEAVE_ITEMS_ALONE: [&str; 12] = [
-    "CreateBackup",
-    "DeleteBackup",
-    "DeleteResourcePolicy",
-    "DisableKinesisStreamingDestination",
-    "EnableKinesisStreamingDestination",
-    "PutResourcePolicy",
-    "TagResource",
-    "UntagResource",
-    "UpdateContinuousBackups",
-    "UpdateContributorInsights",
-    "UpdateKinesisStreamingDestination",
-    "UpdateTable",
+const LEAVE_ITEMS_ALONE: [Operation; 12] = [
+    CreateBackup,
+    DeleteBackup,
+    DeleteResourcePolicy,
+    DisableKinesisStreamingDestination,
+    EnableKinesisStreamingDestination,
+    PutResourcePolicy,
+    TagResource,
+    UntagResource,
+    UpdateContinuousBackups,
+    UpdateContributorInsights,
+    UpdateKinesisStreamingDestination,
+    UpdateTable,
 ];
 
 /// Lets a program go on after `step` has ended with `stop`, if it can do without that step. Turns a failure that may
@@ -77,7 +82,7 @@ pub async fn past_unoffered(session: &mut Session<'_>, step: &Action, stop: Stop
 /// A service without a switch for point-in-time recovery may always have it. So the runner goes on as if that call had
 /// succeeded, and reads the controls without which a wrong export could not be blamed.
 async fn assume_recovery(session: &mut Session<'_>, step: &Action) -> Result<(), Stop> {
-    if let Some((operation @ "UpdateContinuousBackups", input)) = step.request() {
+    if let Some((operation @ UpdateContinuousBackups, input)) = step.request() {
         let request = Request::of(operation, &session.value(input).await?);
         session.resources.timed.note(&request);
         let call = Box::new((request, into_answer(json!({}))));
@@ -111,7 +116,7 @@ fn is_dispensable(step: &Action) -> bool {
 
 /// Whether the service has the operation that starts a recovery, without which the writes and waits before it are in
 /// vain. An empty request shows that, and changes nothing.
-async fn is_offered(env: Env<'_>, operation: &str) -> bool {
+async fn is_offered(env: Env<'_>, operation: Operation) -> bool {
     let request = Request::of(operation, &json!({}));
     if env.check_offered(&request).is_err() {
         return false;

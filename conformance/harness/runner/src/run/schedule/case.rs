@@ -4,6 +4,7 @@ use std::time::Instant;
 
 use lookback_case_format::case::{Case, Expectation, Raw};
 use lookback_case_format::program::{Action, Program};
+use lookback_client::Operation;
 use lookback_client::{Need, Target};
 use lookback_findings::finding::StepId;
 use lookback_findings::verdict::reason::{Prerequisite, Reason};
@@ -137,7 +138,7 @@ async fn finish_attempt(
         if let Some(run) = watch.over(env.slot.lend_if_slow(cleaned_up)).await {
             return (run, next_plan);
         }
-        let step = StepId::of_any_call("steps/any", "clean-up");
+        let step = StepId::of_any_call("steps/any", Operation::Other("clean-up"));
         outage = watch.outage().map(|it| (it, step));
     }
     if let Some((outage, step)) = outage {

@@ -3,6 +3,9 @@
 //! HTTP 500 and success are equally wrong responses to it, so only its effect tells two such builds apart.
 
 use lookback_case_format::program::{Action, Program};
+use lookback_client::Operation::{
+    self, CreateTable, DeleteBackup, DeleteTable, DescribeBackup, DescribeTable, ImportTable,
+};
 use lookback_client::{Caller, Request};
 use lookback_findings::equality::{has, items_equal, unmatched};
 use lookback_findings::finding::{Aspect, Finding, Got, Place, Read, Wanted};
@@ -12,7 +15,6 @@ use lookback_judge::journal::{Fact, Weight};
 use lookback_judge::judge::agreement::{key_names, key_of};
 use lookback_judge::judge::generated::format_brief;
 use lookback_judge::transcript::twin::names_table;
-use lookback_judge::transcript::writes::writes_items;
 use serde_json::{Value, json};
 
 use crate::run::CreatedResources;
@@ -22,23 +24,23 @@ use crate::run::observe::session::Session;
 
 /// How to see whether a deletion has happened.
 struct Deletion {
-    operation: &'static str,
+    operation: Operation,
     /// The operation that describes the resource, and takes the same request.
-    described_by: &'static str,
+    described_by: Operation,
     status_pointer: &'static str,
     noun: &'static str,
 }
 
 const DELETIONS: [Deletion; 2] = [
     Deletion {
-        operation: "DeleteTable",
-        described_by: "DescribeTable",
+        operation: DeleteTable,
+        described_by: DescribeTable,
         status_pointer: "/Table/TableStatus",
         noun: "the table",
     },
     Deletion {
-        operation: "DeleteBackup",
-        described_by: "DescribeBackup",
+        operation: DeleteBackup,
+        described_by: DescribeBackup,
         status_pointer: "/BackupDescription/BackupDetails/BackupStatus",
         noun: "the backup",
     },
@@ -55,11 +57,11 @@ pub(super) fn can_watch(program: &Program, step: &Action) -> bool {
     let Some(expectation) = &call.expect else {
         return false;
     };
-    let is_harmful = match call.call.as_str() {
-        "CreateTable" | "ImportTable" => expectation.allows_error("ResourceInUseException"),
+    let is_harmful = match call.call {
+        CreateTable | ImportTable => expectation.allows_error("ResourceInUseException"),
         operation => {
             expectation.allows_error("TableAlreadyExistsException")
-                || (writes_items(operation) && expectation.wants_error())
+                || (operation.writes_items() && expectation.wants_error())
         }
     };
     is_harmful && call.raw.is_none() && call.caller.is_none() && !program.has_generated_data()
@@ -76,7 +78,7 @@ pub(super) async fn tables_before(session: &mut Session<'_>, step: &Action) -> O
     {
         return None;
     }
-    let request = Request::of(&call.call, &session.bindings.value(&call.input).ok()?);
+    let request = Request::of(call.call, &session.bindings.value(&call.input).ok()?);
     let created = CreatedResources::of(&session.resources.created);
     let mut tables = Tables::new();
     for (caller, table) in created.tables() {
@@ -114,7 +116,7 @@ async fn look(
     if let Some(deletion) = DELETIONS.iter().find(|it| it.operation == call.call)
         && session.env.policy().makes_every_check
         && let Ok(input) = session.bindings.value(&call.input)
-        && let Ok(answer) = session.call(deletion.described_by, &input).await
+        && let Ok(answer) = session.call(deletion.described_by.into(), &input).await
     {
         let status = answer.text(deletion.status_pointer);
         let is_deleted = matches!(status, Some("DELETING" | "DELETED"));
@@ -123,7 +125,7 @@ async fn look(
             results.push(is_gone.then(|| deletion.noun.to_owned()));
         }
     }
-    let mut is_undone = before.is_some() && writes_items(&call.call);
+    let mut is_undone = before.is_some() && call.call.writes_items();
     for (table, items) in before.into_iter().flatten() {
         let Ok(now) = session.scan(&table, None).await else {
             return false;
@@ -157,7 +159,7 @@ fn note(session: &mut Session<'_>, destroyed: Option<String>) {
 /// Returns the items of the table afterwards.
 async fn undo(session: &mut Session<'_>, table: &str, lost: Vec<Value>, added: Vec<Value>) -> Option<Vec<Value>> {
     let input = json!({ "TableName": table });
-    let description = session.call("DescribeTable", &input).await.ok()?;
+    let description = session.call(DescribeTable, &input).await.ok()?;
     let names = key_names(description.at("/Table")?);
     for item in added {
         let key = key_of(&names, &item)?;

@@ -5,6 +5,7 @@
 
 use lookback_case_format::case::ItemsStep;
 use lookback_client::Caller;
+use lookback_client::Operation::GetItem;
 use lookback_findings::equality::has;
 use lookback_findings::finding::{Blamed, Insight, Kind, Wanted};
 use lookback_findings::margins::INDEX_WITHIN_S;
@@ -55,7 +56,7 @@ pub(super) async fn check_agreement(
             *blamed = Blamed::Unjudged;
         }
     }
-    let read = index.map_or("GetItem".to_owned(), |it| format!("the index {it}"));
+    let read = index.map_or(GetItem.to_string(), |it| format!("the index {it}"));
     let subject = step.note.as_deref().unwrap_or("the table");
     let insight = Insight::cause(format!("in {subject}, {read} disagrees with a Scan of its own table"));
     let mut findings = blame::findings(session.at.id(), &compared, &blames, Some(insight));
@@ -99,7 +100,7 @@ async fn compare_with_scan(
         if !answer.is_ok() {
             return Ok(ComparedItems {
                 expected_count: scanned.len(),
-                ..listed::unread(Wanted::Success("GetItem".to_owned()), (&answer).into())
+                ..listed::unread(Wanted::Success(GetItem), (&answer).into())
             });
         }
         found.extend(answer.at("/Item").cloned());

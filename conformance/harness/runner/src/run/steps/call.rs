@@ -30,7 +30,7 @@ pub const CALL_WITHIN_S: f64 = 60.0;
 
 pub async fn run_call(session: &mut Session<'_>, step: &CallStep) -> Result<(), Stop> {
     // Only a case that was never validated has such a call.
-    if step.call.starts_with('$') {
+    if step.call.name().starts_with('$') {
         return Err(invalid_case(session, "this step is malformed"));
     }
     let request = build_request(session, step).await?;
@@ -129,7 +129,7 @@ async fn call_once(
         let answer = send_step_request(session, step, request, &expectation).await?;
         if step.observe {
             session.check_supported(request, &answer)?;
-            if temporary_error_s(&step.call, &answer).is_some()
+            if temporary_error_s(step.call, &answer).is_some()
                 && wait_for_propagation(session, &expectation, &mut propagation_poll).await?
             {
                 continue;
@@ -140,7 +140,7 @@ async fn call_once(
         if expectation.error.is_none() && step.raw.is_none() {
             session.check_supported(request, &answer)?;
         }
-        let differences = ignoring_backup_progress(&step.call, response::findings(&expectation, &answer));
+        let differences = ignoring_backup_progress(step.call, response::findings(&expectation, &answer));
         if differences.is_empty() {
             if let Some(transient) = unverified_status.filter(|it| it.may_have_ended_before(&answer)) {
                 verify_status_held(session, transient, step, request, &answer).await?;
@@ -238,13 +238,13 @@ async fn poll_until(
 
 async fn build_request(session: &mut Session<'_>, step: &CallStep) -> Result<Request, Stop> {
     let raw = step.raw.clone().unwrap_or_default();
-    let mut request = Request::of(&step.call, &Value::Null);
+    let mut request = Request::of(step.call, &Value::Null);
     request.body = match &raw.body {
-        Some(text) => session.text(text).await?.into_bytes(),
+        Some(text) => session.text(text).await?.into_bytes().into(),
         None => {
             let mut body = session.value(&step.input).await?;
             session.resources.omitted_indexes.remove_from(&mut body);
-            body.to_string().into_bytes()
+            body.to_string().into()
         }
     };
     request.caller = match step.caller {

@@ -12,9 +12,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
 use std::time::Duration;
 
+use lookback_client::Operation;
+use lookback_client::Operation::{DeleteTable, DescribeContinuousBackups, UpdateContinuousBackups, UpdateTimeToLive};
 use lookback_client::wait::Wait;
 use lookback_client::{Caller, Request, retry};
-use lookback_findings::json::{Json, body_of};
+use lookback_findings::json::Json;
 use lookback_findings::margins::{DAY_S, EXPIRY_WAIT_S_MIN, NO_LAG_WAIT_S, WINDOW_EXTENSION_S_MAX, WINDOW_WAITS_S};
 use lookback_findings::verdict::reason::ReasonKind;
 use lookback_judge::journal::Stop;
@@ -50,7 +52,7 @@ pub struct Timed {
     expiring: BTreeMap<String, String>,
     /// For each operation whose effect may become visible only after a delay, when it last succeeded, on the target's
     /// clock.
-    pub last_success_s: BTreeMap<String, f64>,
+    pub last_success_s: BTreeMap<Operation, f64>,
 }
 
 impl Timed {
@@ -100,7 +102,7 @@ impl Timed {
         let pointer = "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/LatestRestorableDateTime";
         let mut times_s = Vec::new();
         for table in &self.recovering {
-            let request = Request::of("DescribeContinuousBackups", &json!({ "TableName": table }));
+            let request = Request::of(DescribeContinuousBackups, &json!({ "TableName": table }));
             if env.check_offered(&request).is_ok() {
                 let answer = retry::call(env.target, &request).await.ok();
                 times_s.extend(answer.and_then(|it| it.at(pointer)?.as_f64()));
@@ -116,8 +118,7 @@ impl Timed {
 
     /// Whether a lookup has returned an item that should have been deleted days ago.
     pub async fn returns_overdue_item(&self, env: Env<'_>, request: &Request, answer: &Answer) -> bool {
-        let body = body_of(request);
-        let attribute = body.text("/TableName").and_then(|it| self.expiring.get(it));
+        let attribute = request.input().table_name.as_ref().and_then(|it| self.expiring.get(it));
         let Some((attribute, item)) = attribute.zip(answer.at("/Item")) else {
             return false;
         };
@@ -137,24 +138,23 @@ impl Timed {
 
     /// Takes note of a request that has succeeded.
     pub fn note(&mut self, request: &Request) {
-        let operations = ["UpdateContinuousBackups", "UpdateTimeToLive", "DeleteTable"];
-        if !operations.contains(&request.operation.as_str()) {
+        let operations = [UpdateContinuousBackups, UpdateTimeToLive, DeleteTable];
+        if !operations.contains(&request.operation) {
             return;
         }
-        let body = body_of(request);
-        let text = |pointer| Some(body.text(pointer)?.to_owned());
-        let Some(table) = text("/TableName") else {
+        let input = request.input();
+        let Some(table) = input.table_name.clone() else {
             return;
         };
-        match text("/TimeToLiveSpecification/AttributeName") {
+        match input.time_to_live_attribute.clone() {
             // A successor of the same name keeps its expired items.
-            None if request.operation == "DeleteTable" => {
+            None if request.operation == DeleteTable => {
                 if request.caller == Caller::Own {
                     self.expiring.remove(&table);
                 }
             }
             None => drop(self.recovering.insert(table)),
-            Some(name) if body.pointer("/TimeToLiveSpecification/Enabled") == Some(&json!(true)) => {
+            Some(name) if input.enables_time_to_live => {
                 self.expiring.insert(table, name);
             }
             Some(_) => drop(self.expiring.remove(&table)),

@@ -1,8 +1,10 @@
 //! Whether a case can go on after a step has failed, and with which values.
 
 use lookback_case_format::program::Action;
+use lookback_client::Access;
+use lookback_client::Input;
+use lookback_client::Operation::{DescribeBackup, DescribeExport, DescribeImport, DescribeTable, ListBackups};
 use lookback_client::Request;
-use lookback_client::access::Access;
 use lookback_findings::finding::{Finding, Tier};
 use lookback_findings::json::{Json as _, anywhere};
 use serde_json::Value;
@@ -23,8 +25,8 @@ pub(super) fn can_continue_after(step: &Action, findings: &[&Finding], answer: O
     match step {
         Action::Call(call) if is_read(step) && step.polls() => {
             let json = answer.and_then(|answer| answer.json.as_ref());
-            let describe_operations = ["DescribeImport", "DescribeExport", "DescribeBackup", "DescribeTable"];
-            let reports_status = describe_operations.contains(&call.call.as_str()) || call.call.starts_with("List");
+            let describe_operations = [DescribeImport, DescribeExport, DescribeBackup, DescribeTable];
+            let reports_status = describe_operations.contains(&call.call) || call.call.is_listing();
             let has_final_status = reports_status && !json.is_some_and(has_transient_status);
             findings.all(|it| has_final_status && !it.is_wrong_status_or_error() && !has_failed(it))
         }
@@ -52,13 +54,12 @@ pub(super) fn can_continue_after(step: &Action, findings: &[&Finding], answer: O
 /// A listing of backups without those that its request rules out. A case that went on with one of those would judge its
 /// path by the items of another. `None` for any other response.
 pub(super) fn requested_backups((request, answer): &(Request, Option<Answer>)) -> Option<Answer> {
-    if request.operation != "ListBackups" {
+    if request.operation != ListBackups {
         return None;
     }
     let mut body = answer.as_ref()?.json.clone()?;
     let summaries = body.get_mut("BackupSummaries")?.as_array_mut()?;
-    let input: Value = serde_json::from_slice(&request.body).ok()?;
-    summaries.retain(|summary| is_requested(summary, &input));
+    summaries.retain(|summary| is_requested(summary, request.input()));
     Some(into_answer(body))
 }
 
@@ -66,14 +67,17 @@ pub(super) fn lists_backup(listing: &Answer) -> bool {
     listing.at("/BackupSummaries/0").is_some()
 }
 
-fn is_requested(summary: &Value, input: &Value) -> bool {
-    let sides = |field| input.text(field).zip(summary.text(field));
-    let has_type = sides("BackupType").is_none_or(|(asked, own)| asked == "ALL" || asked == own);
+fn is_requested(summary: &Value, input: &Input) -> bool {
+    let has_type = input
+        .backup_type
+        .as_deref()
+        .zip(summary.text("BackupType"))
+        .is_none_or(|(asked, own)| asked == "ALL" || asked == own);
     // The table may be given by its ARN.
-    let has_table = sides("TableName").is_none_or(|(asked, own)| asked.rsplit('/').next() == Some(own));
-    let since_s = input.get("TimeRangeLowerBound").and_then(Value::as_f64);
+    let tables = input.table_name.as_deref().zip(summary.text("TableName"));
+    let has_table = tables.is_none_or(|(asked, own)| asked.rsplit('/').next() == Some(own));
     let created_s = summary.get("BackupCreationDateTime").and_then(Value::as_f64);
-    let times_s = created_s.zip(since_s);
+    let times_s = created_s.zip(input.created_since_s);
     let is_recent = times_s.is_none_or(|(created_s, since_s)| created_s >= since_s.floor());
     has_type && has_table && is_recent
 }
@@ -85,9 +89,7 @@ fn has_transient_status(value: &Value) -> bool {
 /// Whether a step is read-only.
 pub fn is_read(step: &Action) -> bool {
     match step.operation() {
-        Some(name) => {
-            step.access() == Some(Access::ItemRead) || name.starts_with("Describe") || name.starts_with("List")
-        }
+        Some(operation) => step.access() == Some(Access::ItemRead) || operation.is_describe() || operation.is_listing(),
         None => matches!(step, Action::Items(_) | Action::Objects(_) | Action::Object(_) | Action::Let(_)),
     }
 }

@@ -4,8 +4,9 @@
 //! that users have saved still count on 35 days. A service is excused only if it has announced that expiry in a
 //! listing, the lifetime is a period that the case has given to that table, and the time has come.
 
+use lookback_client::Input;
 use lookback_client::Request;
-use lookback_findings::json::{Json, body_of};
+use lookback_findings::json::Json;
 use lookback_judge::journal::Stop;
 use serde_json::Value;
 
@@ -43,8 +44,8 @@ fn early_expiry_s(session: &Session<'_>, summary: &Value) -> Option<f64> {
         summary.is("TableName", name)
     };
     let is_period = session.env.program.calls().any(|call| {
-        let period = "/PointInTimeRecoverySpecification/RecoveryPeriodInDays";
-        call.input.at(period).as_f64().is_some_and(is_lifetime) && call.input.text("TableName").is_some_and(names_table)
+        let input = Input::of(&call.input);
+        input.recovery_period_days.is_some_and(is_lifetime) && input.table_name.as_deref().is_some_and(names_table)
     });
     (is_period && summary.is("BackupType", "SYSTEM")).then_some(expiry_s)
 }
@@ -54,7 +55,7 @@ pub async fn stop_after_early_expiry(session: &Session<'_>, request: &Request, a
     if answer.error() != Some("BackupNotFoundException") {
         return Ok(());
     }
-    let variable = expiry_variable(body_of(request).text("BackupArn").unwrap_or_default());
+    let variable = expiry_variable(request.input().backup_arn.as_deref().unwrap_or_default());
     let expiry_s = session.bindings.get(&variable).and_then(|it| it.as_f64());
     match expiry_s {
         Some(expiry_s) if session.env.service_clock_s().await? + TOLERANCE_S >= expiry_s => {

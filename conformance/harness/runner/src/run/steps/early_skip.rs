@@ -4,18 +4,22 @@
 
 use lookback_case_format::program::Action;
 use lookback_case_format::recovery_paths::compares_data;
+use lookback_client::Operation::{
+    self, CreateBackup, ExportTableToPointInTime, ImportTable, RestoreTableFromBackup, RestoreTableToPointInTime,
+    UpdateContinuousBackups,
+};
 use lookback_client::Request;
 use lookback_judge::journal::Stop;
 
 use crate::run::observe::session::Session;
 
-const RECOVERY_OPERATIONS: [&str; 6] = [
-    "CreateBackup",
-    "RestoreTableFromBackup",
-    "UpdateContinuousBackups",
-    "RestoreTableToPointInTime",
-    "ExportTableToPointInTime",
-    "ImportTable",
+const RECOVERY_OPERATIONS: [Operation; 6] = [
+    CreateBackup,
+    RestoreTableFromBackup,
+    UpdateContinuousBackups,
+    RestoreTableToPointInTime,
+    ExportTableToPointInTime,
+    ImportTable,
 ];
 
 /// Ends the case as it would end before its first comparison of items, if that is known.
@@ -28,12 +32,12 @@ pub(super) fn skip_if_unsupported(session: &mut Session<'_>) -> Result<(), Stop>
     let early = program.steps.iter().take_while(|it| !compares_data(it));
     for (index, step) in early.enumerate() {
         let Action::Call(call) = step else { continue };
-        if !RECOVERY_OPERATIONS.contains(&call.call.as_str()) {
+        if !RECOVERY_OPERATIONS.contains(&call.call) {
             continue;
         }
         let mut input = call.input.clone();
         session.resources.omitted_indexes.remove_from(&mut input);
-        let request = Request::of(&call.call, &input);
+        let request = Request::of(call.call, &input);
         session.env.check_offered(&request)?;
         // The other build may offer it, so the refusal is the result of that very step.
         if let Some(answer) = shared.lacks.known_refusal(&request) {

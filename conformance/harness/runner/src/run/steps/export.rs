@@ -5,6 +5,7 @@
 use std::collections::BTreeSet;
 
 use lookback_case_format::case::files::ExportStep;
+use lookback_client::Operation::DescribeExport;
 use lookback_client::ledger::Resource;
 use lookback_client::s3::S3Error;
 use lookback_client::{Caller, Request};
@@ -71,7 +72,7 @@ async fn check_export(session: &mut Session<'_>, step: &ExportStep, arn: &str) -
         && let Some(step) = session.at.index()
     {
         let found = Box::pin(shadow.compare_files(&session.env, step, arn, &document)).await;
-        session.note_fields("DescribeExport", found);
+        session.note_fields(DescribeExport, found);
     }
     let expected_body = step.expect.as_ref().and_then(|it| it.body.as_ref());
     if expected_body.is_some_and(|it| it.get("encryption").is_some()) {
@@ -146,7 +147,7 @@ async fn explain(
         .or(insight::of_joined(program, step).filter(|_| of_earlier_read.is_some()))
         .or(of_earlier_read)
         .or_else(|| insight::of_neighbours(document, compared).filter(|_| may_have_foreign_files))
-        .or_else(|| insight::of_fixed_scenario(step.note.as_deref(), list, compared, &blames))
+        .or_else(|| insight::of_fixed_scenario(program, step.note.as_deref(), list, compared, &blames))
         .or_else(|| match expected {
             Some(KnownItems::Generated(dataset)) => insight::of_generated(dataset, compared, &blames),
             _ => None,
@@ -161,8 +162,7 @@ fn check_destination(session: &mut Session<'_>, asked: Option<&Value>, descripti
         return Ok(());
     }
     let has_bucket = description.get("S3Bucket").is_some_and(Value::is_string);
-    let label = "DescribeExport".to_owned();
-    let step = StepId { kind: StepKind::Call(label.clone()), label, ..session.at.id() };
+    let step = StepId { kind: StepKind::Call(DescribeExport), label: DescribeExport.to_string(), ..session.at.id() };
     let findings = session.findings(differences).in_step(&step);
     if !has_bucket || session.env.program.unspecified.is_some() {
         return Err(Stop::Fail(findings));
@@ -225,7 +225,7 @@ async fn add_encryption(session: &Session<'_>, document: &mut Value) -> Result<(
 pub(super) async fn wait_until_completed(session: &mut Session<'_>, arn: &str, within_s: f64) -> Result<Value, Stop> {
     let started = session.resources.exports.get(arn);
     let caller = started.map_or(Caller::Own, |it| it.caller);
-    let request = Request::of("DescribeExport", &json!({ "ExportArn": arn })).by(caller);
+    let request = Request::of(DescribeExport, &json!({ "ExportArn": arn })).by(caller);
     let mut poll = Poll::new(session, within_s, None);
     loop {
         let answer = session.send(request.clone()).await?;

@@ -1,6 +1,7 @@
 //! Reads the manifests and the data files of an export.
 
 use lookback_case_format::case::ExportStep;
+use lookback_client::Input;
 use lookback_client::s3::{FetchedObject, ListedObject, S3Error};
 use lookback_findings::json::Json;
 use lookback_judge::journal::Stop;
@@ -74,7 +75,7 @@ pub(super) async fn read_export(
     description: &Value,
     content: &mut ExportContent,
 ) -> Result<Value, Stop> {
-    let destination = Destination::of(description);
+    let destination = Destination::of(&Input::of(description));
     let id = export_id(arn);
     let root = destination.root.as_str();
     let folder = format!("{root}{id}/");

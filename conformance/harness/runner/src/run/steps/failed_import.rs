@@ -4,6 +4,7 @@
 //! An import that the case expects to fail explains nothing.
 
 use lookback_case_format::program::{Action, Call};
+use lookback_client::Operation::DescribeImport;
 use lookback_client::{Caller, Request, shortened};
 use lookback_findings::finding::{Findings, Insight};
 use lookback_findings::json::Json;
@@ -42,7 +43,7 @@ async fn failure_of_import(session: &mut Session<'_>, table: &str) -> Option<[St
     let transcript = session.transcript()?;
     let arn = &transcript.table(transcript.state_of(&table)?)?.import_arn;
     let input = json!({ "ImportArn": arn.as_ref()? });
-    let request = Request::of("DescribeImport", &input);
+    let request = Request::of(DescribeImport, &input);
     let answer = session.send(request).await.ok()?;
     let description = answer.at("/ImportTableDescription")?;
     if !description.is("ImportStatus", "FAILED") {

@@ -72,7 +72,7 @@ pub async fn run_items(session: &mut Session<'_>, step: &ItemsStep) -> Result<()
     };
     let note = step.note.as_deref();
     let list = step.are.as_deref();
-    let insight = insight::of_fixed_scenario(note, list, &compared, &blames);
+    let insight = insight::of_fixed_scenario(session.env.program, note, list, &compared, &blames);
     let findings = blame::findings(session.at.id(), &compared, &blames, insight);
     Err(session.fail(findings))
 }

@@ -7,6 +7,7 @@
 use lookback_case_format::program::Action;
 use lookback_case_format::recovery_paths;
 use lookback_case_format::recovery_paths::compares_data;
+use lookback_client::Operation::{ListBackups, RestoreTableFromBackup};
 use lookback_findings::finding::{Finding, Findings};
 use lookback_findings::words;
 use lookback_judge::journal::mismatches::blocks_recovery;
@@ -99,7 +100,7 @@ fn has_waited_in_vain(session: &Session<'_>, step: &Action) -> bool {
     session.env.program.takes_detours
         && !session.env.has_movable_clock()
         && step.polls()
-        && step.operation() == Some("ListBackups")
+        && step.operation() == Some(ListBackups)
         && !(exchange.and_then(requested_backups)).is_some_and(|it| lists_backup(&it))
 }
 
@@ -108,7 +109,7 @@ fn has_waited_in_vain(session: &Session<'_>, step: &Action) -> bool {
 fn skip_dependent_step(session: &mut Session<'_>, step: &Action) -> Result<(), Stop> {
     let continues = is_read(step) && !step.polls();
     if !continues || compares_data(step) {
-        let is_restore = step.operation() == Some("RestoreTableFromBackup");
+        let is_restore = step.operation() == Some(RestoreTableFromBackup);
         let starts_recovery = recovery_paths::started_by(session.env.program, step).is_some();
         session.note(Fact::NotCompared(Gap {
             blocking_cause: (is_restore && starts_recovery).then(|| "there is no backup to restore".to_owned()),

@@ -3,11 +3,11 @@
 use lookback_case_format::program::Action;
 use lookback_case_format::recovery_paths;
 use lookback_case_format::recovery_paths::compares_data;
-use lookback_client::ledger::created_table_pointer;
+use lookback_client::Input;
 use lookback_findings::finding::{Finding, Got, Wanted};
+use lookback_findings::json::Json;
 use lookback_findings::verdict::trail::TrailExchange;
 use lookback_judge::journal::{Fact, Stop, Weight};
-use serde_json::Value;
 
 use crate::run::observe::session::Session;
 
@@ -24,7 +24,7 @@ pub fn note_outcome(session: &mut Session<'_>, outcome: &Result<(), Stop>) {
     let (wanted, got) = match (outcome, &session.calls.last_exchange) {
         (Ok(()), _) => return session.note_checked(),
         (Err(Stop::Unsupported(_)), Some((request, Some(answer)))) if !answer.is_ok() => {
-            (Wanted::Success(request.operation.to_string()), answer.into())
+            (Wanted::Success(request.operation.into()), answer.into())
         }
         (Err(Stop::NotPromised(_)), Some((_, Some(answer)))) => {
             (Wanted::words("the response that DynamoDB is seen to give"), Got::Words(answer.shown()))
@@ -37,7 +37,6 @@ pub fn note_outcome(session: &mut Session<'_>, outcome: &Result<(), Stop>) {
 
 /// Notes the job that a step has started, or that it is about.
 pub(super) fn note_job(session: &mut Session<'_>, step: &Action) {
-    let text = |value: Option<&Value>| Some(value?.as_str()?.to_owned());
     let input = match step {
         _ if let Some((_, input)) = step.request() => session.bindings.value(input),
         Action::Items(it) => session.bindings.text(&it.items),
@@ -45,16 +44,16 @@ pub(super) fn note_job(session: &mut Session<'_>, step: &Action) {
         Action::Export(it) => session.bindings.text(&it.export),
         _ => return,
     };
-    let input = input.unwrap_or_default();
+    let input_or_name = input.unwrap_or_default();
+    let input = Input::of(&input_or_name);
     if let (Action::Call(call), Some(_)) = (step, recovery_paths::started_by(session.env.program, step)) {
         let answer = session.calls.last_answer();
-        let table = created_table_pointer(&call.call).and_then(|at| input.pointer(at));
-        let arns = JOB_ARNS.map(|at| answer?.at(at));
-        let names = arns.into_iter().chain([table]).filter_map(text);
+        let arns = JOB_ARNS.map(|at| answer?.text(at));
+        let names = arns.into_iter().chain([input.created_table(call.call)]).flatten().map(str::to_owned);
         session.note(Fact::StartedJob(names.collect()));
-    } else if let Some(arn) = text(input.get("ImportArn").or(input.get("ExportArn"))) {
+    } else if let Some(arn) = input.import_arn.or(input.export_arn) {
         session.note(Fact::DescribedJob(arn));
-    } else if let Some(name) = text(input.get("TableName").or(Some(&input))) {
+    } else if let Some(name) = input.table_name.or(input_or_name.as_str().map(str::to_owned)) {
         let compares = compares_data(step);
         session.note(Fact::Used { name, compares });
     }

@@ -34,7 +34,7 @@ async fn read_all_pages(session: &mut Session<'_>, step: &PagesStep, expectation
     let mut collected = Vec::new();
     let mut cursors = Cursors::default();
     let last_page = loop {
-        let request = Request::of(&step.pages, &body);
+        let request = Request::of(step.pages, &body);
         let is_expected = |it: &Answer| it.error().is_some_and(|it| expectation.allows_error(it));
         let answer = session.exchange(&request, Some(&is_expected)).await?;
         if !answer.is_ok() {
@@ -62,7 +62,7 @@ async fn read_all_pages(session: &mut Session<'_>, step: &PagesStep, expectation
     };
     let mut joined = into_answer(collected.into());
     joined.raw.headers = last_page.raw.headers;
-    let differences = ignoring_backup_progress(&step.pages, response::findings(expectation, &joined));
+    let differences = ignoring_backup_progress(step.pages, response::findings(expectation, &joined));
     if !differences.is_empty() {
         return Err(session.fail(differences));
     }

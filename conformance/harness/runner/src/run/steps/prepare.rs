@@ -2,6 +2,7 @@
 
 use std::sync::atomic::Ordering;
 
+use lookback_client::Operation::{self, CreateTable, DescribeContinuousBackups, ExportTableToPointInTime, ImportTable};
 use lookback_client::Request;
 use lookback_findings::finding::{Finding, Wanted};
 use lookback_findings::json::Json;
@@ -23,7 +24,7 @@ const ACTIVE_WITHIN_S: f64 = 300.0;
 /// How long a new table may take to accept backups, in seconds (DynamoDB takes about 3 to 6).
 const BACKUPS_AVAILABLE_WITHIN_S: f64 = 20.0;
 
-const USES_OF_BUCKETS: [&str; 2] = ["ExportTableToPointInTime", "ImportTable"];
+const USES_OF_BUCKETS: [Operation; 2] = [ExportTableToPointInTime, ImportTable];
 
 /// Creates the buckets and tables of the case, writes the initial items, and stores each table's name, ARN, id and
 /// creation time in `${name}` variables. Ends the case as unsupported if it needs a capability that is declared missing
@@ -87,10 +88,10 @@ pub async fn prepare(session: &mut Session<'_>) -> Result<(), Stop> {
 /// empty request shows that, and changes nothing.
 async fn check_use_of_buckets_is_offered(session: &mut Session<'_>) -> Result<(), Stop> {
     let mut calls = session.env.program.calls();
-    let Some(call) = calls.find(|it| USES_OF_BUCKETS.contains(&it.call.as_str())) else {
+    let Some(call) = calls.find(|it| USES_OF_BUCKETS.contains(&it.call)) else {
         return Ok(());
     };
-    let request = Request::of(&call.call, &json!({}));
+    let request = Request::of(call.call, &json!({}));
     session.env.check_offered(&request)?;
     match session.env.target.call(&request).await {
         Ok(raw) => session.check_supported(&request, &Answer::new(raw)),
@@ -101,7 +102,7 @@ async fn check_use_of_buckets_is_offered(session: &mut Session<'_>) -> Result<()
 pub async fn create_table(session: &mut Session<'_>, definition: &Value) -> Result<(), Stop> {
     let mut body = session.value(definition).await?;
     session.resources.omitted_indexes.remove_from(&mut body);
-    let request = Request::of("CreateTable", &body);
+    let request = Request::of(CreateTable, &body);
     // The quota on concurrent table creations is not under test here, so it is waited out.
     let mut poll = Poll::new(session, ACTIVE_WITHIN_S, Some(1.0));
     loop {
@@ -121,7 +122,7 @@ fn check_preparation_succeeded(session: &Session<'_>, request: &Request, answer:
     }
     session.check_supported(request, answer)?;
     session.env.note_rejected(request, answer);
-    let wanted = Wanted::Success(request.operation.clone());
+    let wanted = Wanted::Success(request.operation);
     Err(session.fail(vec![Finding::at("", wanted, answer.into())]))
 }
 
@@ -150,7 +151,7 @@ async fn prepare_table(session: &mut Session<'_>, definition: &Value) -> Result<
 /// Waits until backups can be taken. The rest of the run skips this wait after one time-out, or if the target does not
 /// implement DescribeContinuousBackups.
 async fn wait_for_backups(session: &mut Session<'_>, name: &str) -> Result<(), Stop> {
-    let request = Request::of("DescribeContinuousBackups", &json!({ "TableName": name }));
+    let request = Request::of(DescribeContinuousBackups, &json!({ "TableName": name }));
     // Do not wait if the target is declared not to offer this request.
     if session.env.check_offered(&request).is_err() {
         return Ok(());

@@ -6,9 +6,10 @@
 
 use std::collections::BTreeMap;
 
+use lookback_client::Input;
+use lookback_client::Operation::ExportTableToPointInTime;
 use lookback_client::s3::ListedObject;
 use lookback_client::{Caller, Request};
-use lookback_findings::json::{Json, body_of};
 use lookback_judge::journal::Stop;
 use serde_json::Value;
 
@@ -25,15 +26,14 @@ pub(super) struct Destination {
 }
 
 impl Destination {
-    /// `fields` is a request or a description.
-    pub fn of(fields: &Value) -> Self {
-        let text = |name| fields.text(name);
-        let root = match text("S3Prefix").unwrap_or_default() {
+    /// `fields` are those of a request or a description.
+    pub fn of(fields: &Input) -> Self {
+        let root = match fields.prefix.as_deref().unwrap_or_default() {
             "" => "AWSDynamoDB/".to_owned(),
             prefix if prefix.ends_with('/') => format!("{prefix}AWSDynamoDB/"),
             prefix => format!("{prefix}/AWSDynamoDB/"),
         };
-        let bucket = text("S3Bucket").unwrap_or_default().to_owned();
+        let bucket = fields.bucket.clone().unwrap_or_default();
         Self { bucket, root }
     }
 }
@@ -64,10 +64,10 @@ pub struct Exports {
 
 impl Exports {
     pub fn note(&mut self, arn: &str, request: &Request) {
-        let input = body_of(request);
+        let input = request.body.json();
         self.by_arn.entry(arn.to_owned()).or_insert(Started {
             caller: request.caller,
-            destination: Destination::of(&input),
+            destination: Destination::of(request.input()),
             input,
             files: None,
         });
@@ -104,10 +104,10 @@ impl Exports {
 
 /// Before a request that starts an export, waits for the last neighbour and notes its files.
 pub(super) async fn separate_export(session: &mut Session<'_>, request: &Request) -> Result<(), Stop> {
-    if !session.attempt.plan.separates_exports || request.operation != "ExportTableToPointInTime" {
+    if !session.attempt.plan.separates_exports || request.operation != ExportTableToPointInTime {
         return Ok(());
     }
-    let destination = Destination::of(&body_of(request));
+    let destination = Destination::of(request.input());
     let unseparated = session.resources.exports.unseparated(&destination);
     if let [last] = unseparated.as_slice() {
         // How it ends is the matter of its own step.

@@ -5,12 +5,10 @@ use std::time::Instant;
 use futures::future::BoxFuture;
 use lookback_case_format::case::{CallStep, WaitStep};
 use lookback_case_format::program::Action;
-use lookback_client::access::Access;
 use lookback_findings::sync::lock;
 use lookback_judge::journal::{Fact, Stop, Weight};
 use lookback_judge::judge::response;
 use lookback_judge::transcript::evidence::TableEvidence;
-use lookback_judge::transcript::writes::writes_items;
 
 use super::aftermath;
 use super::call::run_call;
@@ -130,7 +128,7 @@ async fn run_step(session: &mut Session<'_>, step: &Action) -> Result<(), Stop> 
 async fn run_call_past_invariant_failure(session: &mut Session<'_>, step: &CallStep) -> Result<(), Stop> {
     let outcome = run_call(session, step).await;
     // A program loses nothing if the service does not offer a read that it only observes.
-    let is_optional = step.observe && step.bind.is_empty() && Access::of(&step.call).is_read();
+    let is_optional = step.observe && step.bind.is_empty() && step.call.access().is_read();
     if is_optional && session.env.program.takes_detours && matches!(outcome, Err(Stop::Unsupported(_))) {
         return Ok(());
     }
@@ -138,7 +136,7 @@ async fn run_call_past_invariant_failure(session: &mut Session<'_>, step: &CallS
         return outcome;
     };
     // A write takes a detour instead.
-    if writes_items(&step.call) && session.env.program.takes_detours {
+    if step.call.writes_items() && session.env.program.takes_detours {
         return outcome;
     }
     let always = session.expectation(&step.always).await?.unwrap_or_default();

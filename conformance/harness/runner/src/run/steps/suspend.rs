@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 
 use jiff::Timestamp;
+use lookback_client::Operation::DescribeTable;
 use lookback_client::ledger::Ledger;
 use lookback_client::{Caller, Request, Target, retry};
 use lookback_findings::finding::Findings;
@@ -189,7 +190,7 @@ pub enum TableState {
 /// Describes a table, with retries. The error is for a response that proves nothing about it, such as a throttle, or
 /// for none.
 pub async fn table_state(target: &dyn Target, caller: Caller, table: &str) -> Result<TableState, String> {
-    let request = Request::of("DescribeTable", &json!({ "TableName": table })).by(caller);
+    let request = Request::of(DescribeTable, &json!({ "TableName": table })).by(caller);
     let answer = retry::call(target, &request).await;
     let answer = answer.map_err(|error| error.to_string())?;
     match answer.error() {

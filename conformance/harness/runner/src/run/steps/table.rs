@@ -1,6 +1,7 @@
 //! The `table` step of a case: polls DescribeTable until the table has a status, or is gone.
 
 use lookback_case_format::case::TableStep;
+use lookback_client::Operation::DescribeTable;
 use lookback_client::Request;
 use lookback_findings::finding::{Finding, Got, Wanted};
 use lookback_findings::json::Json;
@@ -23,7 +24,7 @@ pub async fn run_table(session: &mut Session<'_>, step: &TableStep) -> Result<()
     let exchange = session.calls.last_exchange.clone();
     // Nothing is going to create that table any more.
     if follows_failed_import {
-        let request = Request::of("DescribeTable", &json!({ "TableName": name }));
+        let request = Request::of(DescribeTable, &json!({ "TableName": name }));
         if session.send(request).await?.error() == Some("ResourceNotFoundException") {
             within_s = 0.0;
         }
@@ -45,7 +46,7 @@ pub async fn wait_for_table_status(
     status: &str,
     within_s: f64,
 ) -> Result<Answer, Stop> {
-    let request = Request::of("DescribeTable", &json!({ "TableName": name }));
+    let request = Request::of(DescribeTable, &json!({ "TableName": name }));
     let mut poll = Poll::new(session, within_s, None);
     loop {
         let answer = session.send(request.clone()).await?;

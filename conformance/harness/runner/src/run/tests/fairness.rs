@@ -8,6 +8,7 @@ use std::sync::atomic::AtomicU32;
 use std::sync::{Arc, LazyLock};
 
 use lookback_case_format::corpus::Corpus;
+use lookback_client::Operation;
 use lookback_in_process::model::Model;
 use lookback_reference::{Settings, Throttling};
 
@@ -151,8 +152,8 @@ async fn throttling_on_a_manual_clock_fails_no_case() {
 async fn a_write_that_is_always_applied_but_returns_500_fails() {
     let applied_requests = Mutex::new(std::collections::BTreeSet::new());
     let network = faulty_network(move |request| {
-        match request.operation == "RestoreTableFromBackup"
-            && applied_requests.lock().unwrap().insert(request.body.clone())
+        match request.operation == Operation::RestoreTableFromBackup
+            && applied_requests.lock().unwrap().insert(request.body.to_vec())
         {
             true => Delivery::AppliedWith500,
             false => Delivery::Delivered,
@@ -165,9 +166,9 @@ async fn a_write_that_is_always_applied_but_returns_500_fails() {
 #[tokio::test(start_paused = true)]
 async fn an_http_500_during_a_backup_does_not_hide_lost_items() {
     let backup_calls = AtomicU32::new(0);
-    let network = faulty_network(move |request| match request.operation.as_str() {
-        "CreateBackup" if backup_calls.fetch_add(1, Ordering::Relaxed) == 0 => Delivery::AppliedWith500,
-        "Scan" => Delivery::RespondWith(Ok((200, json!({ "Items": [] })))),
+    let network = faulty_network(move |request| match request.operation {
+        Operation::CreateBackup if backup_calls.fetch_add(1, Ordering::Relaxed) == 0 => Delivery::AppliedWith500,
+        Operation::Scan => Delivery::RespondWith(Ok((200, json!({ "Items": [] })))),
         _ => Delivery::Delivered,
     });
     let run = run_with(&network, case_by_id("restore/all-items"), &options()).await;
@@ -181,7 +182,7 @@ async fn a_wrong_answer_during_a_transient_status_still_fails() {
         ("DeleteTable", "table/delete-while-creating-is-refused"),
         ("DeleteBackup", "backup-delete/refused-while-a-restore-runs"),
     ] {
-        let network = faulty_network(move |request| match request.operation == operation {
+        let network = faulty_network(move |request| match request.operation == operation.into() {
             true => Delivery::RespondWith(ok()),
             false => Delivery::Delivered,
         });
@@ -195,7 +196,7 @@ async fn a_step_that_waits_can_be_named_until_its_case_ends() {
     let (options, named) = (options(), Arc::new(std::sync::OnceLock::new()));
     let (shared, seen) = (options.shared.clone(), named.clone());
     let network = faulty_network(move |request| {
-        if request.operation == "DescribeBackup" {
+        if request.operation == Operation::DescribeBackup {
             seen.get_or_init(|| shared.longest_step().unwrap().1);
         }
         Delivery::Delivered

@@ -27,7 +27,7 @@ async fn a_raw_request_overrides_body_headers_method_and_path() {
     let scripted = ScriptedTarget::new([ok()]);
     run_steps(&scripted, steps).await;
     let request = scripted.requests.lock().unwrap()[0].clone();
-    assert_eq!(request.body, b"no json lb-r-7");
+    assert_eq!(*request.body, b"no json lb-r-7");
     assert_eq!((request.method.as_deref(), request.path.as_deref()), (Some("GET"), Some("/p")));
     assert_eq!((request.target.as_deref(), request.headers), (Some("T"), vec![("Content-Type".to_owned(), None)]));
     assert_eq!(request.caller, lookback_client::Caller::OtherAccount);
@@ -87,7 +87,7 @@ async fn a_listing_that_differs_still_gives_its_cursor() {
     ]"#;
     run_steps(&scripted, steps).await;
     let last = scripted.requests.lock().unwrap().pop().unwrap();
-    assert_eq!(last.body, br#"{"BackupArn":"a"}"#);
+    assert_eq!(*last.body, br#"{"BackupArn":"a"}"#);
 }
 
 #[tokio::test(start_paused = true)]

@@ -148,7 +148,7 @@ fn reject_a_restore_that_runs(call: &Call, _: &mut Memory, reply: &mut Reply) {
 fn fill_indexes_after_their_table(call: &Call, memory: &mut Memory, reply: &mut Reply) {
     let Some(table) = reply.table() else { return };
     let active_s = memory.note(format!("end of the restore of {}", table["TableId"]));
-    if call.request.operation.starts_with("RestoreTable") {
+    if call.request.operation.name().starts_with("RestoreTable") {
         *active_s = json!("not seen yet");
     }
     if table["TableStatus"] == "ACTIVE" && active_s.is_string() {
@@ -219,7 +219,7 @@ fn name_the_type_of_an_export(call: &Call, _: &mut Memory, reply: &mut Reply) {
 
 fn fail_early_without_a_bucket(call: &Call, memory: &mut Memory, reply: &mut Reply) {
     let imports = match &mut reply.body {
-        Value::Object(fields) if call.request.operation.contains("Import") => fields.values_mut(),
+        Value::Object(fields) if call.request.operation.name().contains("Import") => fields.values_mut(),
         _ => return,
     };
     let imports = imports.flat_map(|it| match it {

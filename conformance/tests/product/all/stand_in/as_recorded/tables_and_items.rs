@@ -194,7 +194,7 @@ fn writes(call: &Call) -> Vec<(String, &Value)> {
         members.filter_map(|it| it.as_object()?.values().next())
     }
     let table_of = |write: &Value| call.table_key(write["TableName"].as_str().unwrap_or(""));
-    match call.request.operation.as_str() {
+    match call.request.operation.name() {
         "PutItem" | "UpdateItem" | "DeleteItem" => vec![(call.table(), item(&call.input))],
         "TransactWriteItems" => actions(&call.input["TransactItems"]).map(|it| (table_of(it), item(it))).collect(),
         "BatchWriteItem" => {

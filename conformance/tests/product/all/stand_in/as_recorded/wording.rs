@@ -114,7 +114,7 @@ fn as_a_fault_of_the_values(call: &Call, message: &str) -> Option<String> {
 }
 
 fn with_the_absent_expressions(call: &Call, message: &str) -> Option<String> {
-    let absent = match call.request.operation.as_str() {
+    let absent = match call.request.operation.name() {
         "Scan" => "FilterExpression is null",
         "Query" => "FilterExpression and KeyConditionExpression are null",
         _ => return None,

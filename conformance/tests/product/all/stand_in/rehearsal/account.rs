@@ -10,6 +10,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use lookback_account::cost::Estimate;
+use lookback_client::Operation;
 use lookback_client::clock::{self, MovableClock};
 use lookback_client::s3::S3Error;
 use lookback_client::wrapper::{Pending, S3Reply, S3Request, Wrapper};
@@ -130,7 +131,7 @@ impl Wrapper for InVirtualTime {
     }
 
     fn call<'a>(&'a self, request: &'a Request) -> Pending<'a, RawAnswer> {
-        if request.operation == "CreateTable" && !self.has_throttled.swap(true, Ordering::Relaxed) {
+        if request.operation == Operation::CreateTable && !self.has_throttled.swap(true, Ordering::Relaxed) {
             let error = json!({ "__type": "ThrottlingException", "message": "Rate exceeded" });
             return Box::pin(std::future::ready(Ok(RawAnswer {
                 status: 400,

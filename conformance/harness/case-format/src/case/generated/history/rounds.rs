@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
+use lookback_client::Operation::{self, BatchWriteItem, DeleteItem, PutItem, TransactWriteItems, UpdateItem};
 use lookback_findings::json::Json;
 use serde_json::{Value, json};
 
@@ -31,7 +32,7 @@ type HistoryItems = BTreeMap<HistoryKey, Value>;
 
 /// One request, without the name of its table.
 pub struct HistoryWrite {
-    pub operation: &'static str,
+    pub operation: Operation,
     /// For a batch or a transaction, its list of writes.
     input: Value,
     /// The error with which it has to be rejected.
@@ -47,7 +48,7 @@ impl HistoryWrite {
         let foreign = json!({ "Item": plain("of another table", 0, 0) });
         let call = |input| Call::new(self.operation, input);
         let mut call = match self.operation {
-            "BatchWriteItem" => {
+            BatchWriteItem => {
                 let mut tables = json!({});
                 if let Some(neighbour) = neighbour.filter(|_| self.keys.len() < BATCH_WRITES_MAX) {
                     tables.set(neighbour, json!([{ "PutRequest": foreign }]));
@@ -55,7 +56,7 @@ impl HistoryWrite {
                 tables.set(table, self.input.clone());
                 call(json!({ "RequestItems": tables })).until_processed()
             }
-            "TransactWriteItems" => {
+            TransactWriteItems => {
                 let foreign = neighbour.map(|it| in_table(&json!({ "Put": foreign }), it));
                 let own = self.input.list("").iter().map(|it| in_table(it, table));
                 call(json!({ "TransactItems": Vec::from_iter(foreign.into_iter().chain(own)) }))
@@ -205,7 +206,7 @@ struct HistoryTable {
 
 impl HistoryTable {
     /// Notes a request that stores the items `put`, and deletes those with the keys `deleted`.
-    fn send(&mut self, operation: &'static str, input: Value, put: &[Value], deleted: &[Value]) {
+    fn send(&mut self, operation: Operation, input: Value, put: &[Value], deleted: &[Value]) {
         self.items.extend(put.iter().filter_map(|it| Some((key_of(it)?, it.clone()))));
         for key in deleted.iter().filter_map(key_of) {
             self.items.remove(&key);
@@ -219,11 +220,11 @@ impl HistoryTable {
     }
 
     fn put(&mut self, item: Value) {
-        self.send("PutItem", json!({ "Item": item }), &[item], &[]);
+        self.send(PutItem, json!({ "Item": item }), &[item], &[]);
     }
 
     fn delete(&mut self, key: Value) {
-        self.send("DeleteItem", json!({ "Key": key }), &[], &[key]);
+        self.send(DeleteItem, json!({ "Key": key }), &[], &[key]);
     }
 
     /// The item with the sort key 0.
@@ -239,14 +240,14 @@ impl HistoryTable {
         if !values.is_null() {
             input.set("ExpressionAttributeValues", values);
         }
-        self.send("UpdateItem", input, &[result], &[]);
+        self.send(UpdateItem, input, &[result], &[]);
     }
 
     fn batch(&mut self, put: &[Value], deleted: &[Value]) {
         let puts = put.iter().map(|it| json!({ "PutRequest": { "Item": it } }));
         let deletion = |key| json!({ "DeleteRequest": { "Key": key } });
         let input = puts.chain(deleted.iter().map(deletion)).collect();
-        self.send("BatchWriteItem", input, put, deleted);
+        self.send(BatchWriteItem, input, put, deleted);
     }
 
     fn fill(&mut self) {
@@ -328,7 +329,7 @@ impl HistoryTable {
         let updates = json!({ "v": { "Action": "PUT", "Value": v } });
         let input = json!({ "Key": key("legacy-updated", 0), "AttributeUpdates": updates });
         let result = plain("legacy-updated", 0, round);
-        self.send("UpdateItem", input, &[result], &[]);
+        self.send(UpdateItem, input, &[result], &[]);
     }
 
     fn write_several(&mut self, round: usize) {
@@ -347,7 +348,7 @@ impl HistoryTable {
             } },
             { "Delete": { "Key": deleted } },
         ]);
-        self.send("TransactWriteItems", actions, &[put, updated], &[deleted]);
+        self.send(TransactWriteItems, actions, &[put, updated], &[deleted]);
     }
 
     /// More changes than a short log keeps, of one item and of the table.
@@ -375,10 +376,10 @@ impl HistoryTable {
         let actions = json!([{ "Put": { "Item": cancelled } }, { "ConditionCheck": check }]);
         let failed = "ConditionalCheckFailedException";
         for (operation, input, error, item) in [
-            ("PutItem", put, failed, &guarded),
-            ("UpdateItem", update, failed, &guarded),
-            ("DeleteItem", check, failed, &guarded),
-            ("TransactWriteItems", actions, "TransactionCanceledException", &cancelled),
+            (PutItem, put, failed, &guarded),
+            (UpdateItem, update, failed, &guarded),
+            (DeleteItem, check, failed, &guarded),
+            (TransactWriteItems, actions, "TransactionCanceledException", &cancelled),
         ] {
             self.writes.push(HistoryWrite { operation, input, error: Some(error), keys: Vec::from_iter(key_of(item)) });
         }

@@ -51,7 +51,7 @@ pub async fn read(session: &mut Session<'_>, keeps: &[Value]) -> Result<Vec<Kept
             continue;
         }
         let answer = session.send(request.clone()).await?;
-        let is_settled = work_in_progress(operation, &answer).is_none()
+        let is_settled = work_in_progress(operation.into(), &answer).is_none()
             && !may_expire(&answer, session.env.service_clock_s().await?);
         if is_settled && (answer.is_ok() || is_not_found(&answer)) {
             descriptions.push(KeptDescription { position, request, content: content(&answer) });
@@ -133,7 +133,7 @@ pub async fn compare(session: &mut Session<'_>, before: Vec<KeptDescription>) ->
         let answer = session.send(request.clone()).await?;
         let harm = |field: &str| Harm::ChangedDescription {
             position: description.position,
-            operation: request.operation.clone(),
+            operation: request.operation,
             field: field.to_owned(),
             has_come_back: old.is_none(),
         };

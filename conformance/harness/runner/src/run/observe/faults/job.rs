@@ -5,12 +5,15 @@ use std::time::Duration;
 
 use lookback_case_format::case::fault::{errors_of_repetition, items_before_restart};
 use lookback_case_format::program::Action;
+use lookback_client::Operation::{
+    self, DeleteTable, DescribeBackup, DescribeExport, DescribeImport, DescribeTable, ImportTable, UpdateTable,
+};
 use lookback_client::fault::Shutdown;
-use lookback_client::ledger::{Resource, created_table_pointer};
+use lookback_client::ledger::Resource;
 use lookback_client::tokens::token_field;
 use lookback_client::{Caller, Request};
 use lookback_findings::finding::{Got, Harm};
-use lookback_findings::json::{Json, anywhere, body_of};
+use lookback_findings::json::anywhere;
 use lookback_judge::journal::Stop;
 use serde_json::{Value, json};
 use tokio::time::Instant;
@@ -30,36 +33,34 @@ const PROGRESS_WAIT_MAX: Duration = Duration::from_secs(3);
 const PROGRESS_PAUSE: Duration = Duration::from_millis(10);
 
 /// For each job with an ARN: the operation that describes it, the field of the ARN, and where a response has it.
-const ARNS: [[&str; 3]; 3] = [
-    ["DescribeBackup", "BackupArn", "/BackupDetails/BackupArn"],
-    ["DescribeExport", "ExportArn", "/ExportDescription/ExportArn"],
-    ["DescribeImport", "ImportArn", "/ImportTableDescription/ImportArn"],
+const ARNS: [(Operation, &str, &str); 3] = [
+    (DescribeBackup, "BackupArn", "/BackupDetails/BackupArn"),
+    (DescribeExport, "ExportArn", "/ExportDescription/ExportArn"),
+    (DescribeImport, "ImportArn", "/ImportTableDescription/ImportArn"),
 ];
 
 pub fn arn(answer: &Answer) -> Option<&Value> {
-    ARNS.iter().find_map(|it| answer.at(it[2]))
+    ARNS.iter().find_map(|(_, _, pointer)| answer.at(pointer))
 }
 
 fn describe_table(name: &str) -> Request {
-    Request::of("DescribeTable", &json!({ "TableName": name }))
+    Request::of(DescribeTable, &json!({ "TableName": name }))
 }
 
 pub async fn interrupt(session: &mut Session<'_>, shutdown: Shutdown, request: &Request) -> Result<Answer, Stop> {
-    let operation = request.operation.as_str();
-    let mut input = body_of(request);
-    let table = input.text(created_table_pointer(operation).unwrap_or("TableName"));
-    let table = table.unwrap_or_default().to_owned();
+    let operation = request.operation;
+    let table = request.input().new_or_named_table().unwrap_or_default();
     let mut tables = active_tables(session).await?;
-    tables.retain(|it| operation != "DeleteTable" || *it != table);
+    tables.retain(|it| operation != DeleteTable || *it != table);
     let first = session.send(request.clone()).await?;
     if !first.is_ok() {
         return Ok(first);
     }
     let of_arn = ARNS
         .iter()
-        .find_map(|[describe, field, pointer]| Some(Request::of(describe, &json!({ *field: first.at(pointer)? }))));
-    let describe = of_arn.unwrap_or_else(|| describe_table(&table));
-    if operation == "ImportTable" {
+        .find_map(|(describe, field, pointer)| Some(Request::of(*describe, &json!({ *field: first.at(pointer)? }))));
+    let describe = of_arn.unwrap_or_else(|| describe_table(table));
+    if operation == ImportTable {
         await_progress(session, &describe).await?;
     }
     stop_and_start(session.env, shutdown).await?;
@@ -67,16 +68,17 @@ pub async fn interrupt(session: &mut Session<'_>, shutdown: Shutdown, request: &
     let end = await_end(session, operation, &describe).await?;
     let has_failed = |it: &Value| ["FAILED", "CANCELLED", "DELETED"].iter().any(|end| it == end);
     // Only a second request shows whether a change of an existing table has happened.
-    let is_complete = !["UpdateTable", "DeleteTable"].contains(&operation)
+    let is_complete = ![UpdateTable, DeleteTable].contains(&operation)
         && end.is_ok()
         && !end.json.iter().any(|it| anywhere(it, &has_failed));
     // A job that had ended by the time of its response was not interrupted, so it has to stay.
     if is_complete || work_in_progress(operation, &first).is_none() {
         return Ok(first);
     }
-    if operation == "ImportTable" {
-        remove_table(session, operation, &table).await?;
+    if operation == ImportTable {
+        remove_table(session, operation, table).await?;
     }
+    let mut input = request.body.json();
     // The first token still stands for the job that has failed (EXPORT-API-005).
     if let Some(Value::String(token)) = token_field(operation).and_then(|it| input.get_mut(it)) {
         token.push('2');
@@ -102,7 +104,7 @@ async fn await_progress(session: &mut Session<'_>, describe: &Request) -> Result
         let answer = session.send(describe.clone()).await?;
         let count = answer.at("/ImportTableDescription/ProcessedItemCount");
         let is_under_way = count.and_then(Value::as_u64) >= Some(wanted);
-        if is_under_way || work_in_progress("", &answer).is_none() {
+        if is_under_way || work_in_progress(describe.operation, &answer).is_none() {
             break;
         }
         tokio::time::sleep(PROGRESS_PAUSE).await;
@@ -111,33 +113,33 @@ async fn await_progress(session: &mut Session<'_>, describe: &Request) -> Result
 }
 
 /// An import that fails may leave its table.
-async fn remove_table(session: &mut Session<'_>, operation: &str, table: &str) -> Result<(), Stop> {
+async fn remove_table(session: &mut Session<'_>, operation: Operation, table: &str) -> Result<(), Stop> {
     if !is_not_found(&await_end(session, operation, &describe_table(table)).await?) {
-        (session.call("DeleteTable", &json!({ "TableName": table }))).await?;
+        (session.call(DeleteTable, &json!({ "TableName": table }))).await?;
         wait_for_table_status(session, table, "GONE", WITHIN_S).await?;
     }
     Ok(())
 }
 
 /// Repeats `describe` until its response shows no work in progress, and returns that.
-pub async fn await_end(session: &mut Session<'_>, operation: &str, describe: &Request) -> Result<Answer, Stop> {
+pub async fn await_end(session: &mut Session<'_>, operation: Operation, describe: &Request) -> Result<Answer, Stop> {
     let mut poll = Poll::new(session, WITHIN_S, None);
     loop {
         let answer = session.send(describe.clone()).await?;
-        let Some(status) = work_in_progress(&describe.operation, &answer) else {
+        let Some(status) = work_in_progress(describe.operation, &answer) else {
             return Ok(answer);
         };
         if poll.pause(session).await? {
             continue;
         }
-        let harm = Harm::StuckJob { operation: operation.to_owned(), status: status.to_owned() };
+        let harm = Harm::StuckJob { operation, status: status.to_owned() };
         let wanted = "the job to complete, fail or vanish";
         let failure = session.fail(vec![harm.finding(wanted, Got::Status(status.to_owned()))]);
         let stop = poll.timed_out(failure);
         if let Stop::Fail(_) = stop {
             session.note_stuck();
             // The clean-up of the case would wait as long again.
-            if let Some(name) = body_of(describe).text("TableName").filter(|_| describe.operation == "DescribeTable") {
+            if let Some(name) = describe.input().table_name.as_ref().filter(|_| describe.operation == DescribeTable) {
                 session.resources.created.release(&Resource::Table(Caller::Own, name.to_owned()));
             }
         }

@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use lookback_case_format::case::fault::Load;
+use lookback_client::Operation::{DescribeTable, PutItem, TransactWriteItems};
 use lookback_client::Request;
 use lookback_client::fault::Shutdown;
 use lookback_findings::equality::{Canonical, canonical_item};
@@ -59,7 +60,7 @@ pub async fn write_until_stopped(
     let (Load::PutItem(table) | Load::TransactWriteItems(table)) = load;
     let table = session.text(table).await?;
     let env = session.env;
-    let described = (session.call("DescribeTable", &json!({ "TableName": table }))).await?;
+    let described = (session.call(DescribeTable, &json!({ "TableName": table }))).await?;
     let Some(definition) = described.at("/Table").cloned() else {
         return Err(session.give_up(format!("the table of the load: {}", described.outline())));
     };
@@ -67,11 +68,11 @@ pub async fn write_until_stopped(
         let put = |item: &Value| json!({ "TableName": table, "Item": item });
         let items = [2 * number, 2 * number + 1].map(|it| item(&definition, it));
         match (load, items) {
-            (Load::PutItem(_), [item, _]) => (Request::of("PutItem", &put(&item)), vec![item]),
+            (Load::PutItem(_), [item, _]) => (Request::of(PutItem, &put(&item)), vec![item]),
             (_, items) => {
                 let actions = items.each_ref().map(|it| json!({ "Put": put(it) }));
                 let input = json!({ "TransactItems": actions });
-                (Request::of("TransactWriteItems", &input), items.into())
+                (Request::of(TransactWriteItems, &input), items.into())
             }
         }
     };

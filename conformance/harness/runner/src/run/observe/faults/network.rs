@@ -3,11 +3,12 @@
 use std::time::{Duration, Instant};
 
 use lookback_case_format::case::fault::{Fault, errors_of_overlap, errors_of_repetition};
+use lookback_client::Operation::{CreateBackup, DescribeTable, ImportTable, ListBackups, ListImports, ListTables};
 use lookback_client::fault::Cut;
 use lookback_client::tokens::token_field;
 use lookback_client::{Request, Unreachable};
 use lookback_findings::finding::{Got, Harm};
-use lookback_findings::json::{Json, body_of};
+use lookback_findings::json::Json;
 use lookback_judge::journal::Stop;
 use serde_json::{Value, json};
 
@@ -43,35 +44,35 @@ pub async fn retry(session: &mut Session<'_>, fault: Fault, request: &Request) -
         Some(answer) => answer,
         None => send_again(session, request).await?,
     };
-    let operation = request.operation.as_str();
+    let operation = request.operation;
     if let (Some(first), Some(second), Some(_)) =
         (unseen.first().and_then(job::arn), job::arn(&last), token_field(operation))
         && first != second
     {
-        let harm = Harm::SecondJob { operation: operation.to_owned() };
+        let harm = Harm::SecondJob { operation };
         let finding = harm.finding(format!("the first job, {first}"), Got::of(Some(second)));
         return Err(session.fail(vec![finding]));
     }
     // Each copy makes a backup (BACKUP-CREATE-007), and no later step waits for the others.
-    if operation == "CreateBackup" && last.is_ok() && fault != Fault::LostRequest {
-        let listing = json!({ "TableName": body_of(request).get("TableName") });
-        job::await_end(session, operation, &Request::of("ListBackups", &listing)).await?;
+    if operation == CreateBackup && last.is_ok() && fault != Fault::LostRequest {
+        let listing = json!({ "TableName": request.input().table_name });
+        job::await_end(session, operation, &Request::of(ListBackups, &listing)).await?;
     }
     let is_done = fault != Fault::LostRequest && has_error_among(&last, errors_of_repetition(operation));
     Ok(match (is_done, unseen.pop()) {
         (false, _) => last,
         (true, Some(first)) => first,
-        (true, None) if operation == "ImportTable" => find_import(session, request).await?,
+        (true, None) if operation == ImportTable => find_import(session, request).await?,
         (true, None) => empty_answer(200),
     })
 }
 
 /// Once an import has ended, its own table may be in the way of its retry. Later steps need its ARN.
 async fn find_import(session: &mut Session<'_>, request: &Request) -> Result<Answer, Stop> {
-    let name = json!({ "TableName": body_of(request).pointer("/TableCreationParameters/TableName") });
-    let table = session.call("DescribeTable", &name).await?;
+    let name = json!({ "TableName": request.created_table() });
+    let table = session.call(DescribeTable, &name).await?;
     let arn = json!({ "TableArn": table.at("/Table/TableArn") });
-    let listing = session.call("ListImports", &arn).await?;
+    let listing = session.call(ListImports, &arn).await?;
     // Earlier tables of that name have the same ARN.
     let imports = listing.list("ImportSummaryList").iter();
     let start_s = |it: &Value| it.get("StartTime").and_then(Value::as_f64);
@@ -105,7 +106,7 @@ async fn cut(session: &mut Session<'_>, request: &Request, cut: Cut) -> Result<(
 /// The runner's own requests would wait until a service that has crashed is started again. Only a refused connection
 /// shows a crash: a service may close any that is idle.
 async fn check_listens(session: &mut Session<'_>) -> Result<(), Stop> {
-    let listing = Request::of("ListTables", &json!({ "Limit": 1 }));
+    let listing = Request::of(ListTables, &json!({ "Limit": 1 }));
     let send = || session.env.service.call(&listing);
     let answer = match send().await {
         Err(error) if error.is_lost_connection() => send().await,
@@ -125,7 +126,7 @@ async fn send_again(session: &mut Session<'_>, request: &Request) -> Result<Answ
     let mut poll = Poll::new(session, job::WITHIN_S, None);
     loop {
         let answer = session.send(request.clone()).await?;
-        let waits = has_error_among(&answer, errors_of_overlap(&request.operation));
+        let waits = has_error_among(&answer, errors_of_overlap(request.operation));
         if !waits || !poll.retries(session, Vec::new).await? {
             return Ok(answer);
         }

@@ -2,6 +2,7 @@
 
 use lookback_case_format::program::Restart;
 use lookback_client::Caller;
+use lookback_client::Operation::DescribeTable;
 use lookback_client::fault::Shutdown;
 use lookback_client::ledger::Resource;
 use lookback_findings::finding::{Got, Harm};
@@ -56,7 +57,7 @@ pub async fn active_tables(session: &mut Session<'_>) -> Result<Vec<String>, Sto
     });
     let mut active = Vec::new();
     for name in Vec::from_iter(names) {
-        let answer = (session.call("DescribeTable", &json!({ "TableName": name }))).await?;
+        let answer = (session.call(DescribeTable, &json!({ "TableName": name }))).await?;
         active.extend(answer.is("/Table/TableStatus", "ACTIVE").then_some(name));
     }
     Ok(active)
@@ -66,7 +67,7 @@ pub async fn active_tables(session: &mut Session<'_>) -> Result<Vec<String>, Sto
 pub async fn check_tables(session: &mut Session<'_>, tables: &[String]) -> Result<(), Stop> {
     let mut lost = Vec::new();
     for name in tables {
-        let answer = (session.call("DescribeTable", &json!({ "TableName": name }))).await?;
+        let answer = (session.call(DescribeTable, &json!({ "TableName": name }))).await?;
         lost.extend(is_not_found(&answer).then(|| (name, session.calls.last_exchange.clone())));
     }
     let lost_count = lost.len();

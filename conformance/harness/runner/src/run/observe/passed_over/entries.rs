@@ -4,6 +4,8 @@
 //! It may not exceed its limit, have an entry that its request excludes, or describe a backup or a job in a way that is
 //! [impossible](super::members) beside the later page. What the later page does as well is for its step to judge.
 
+use lookback_client::Input;
+use lookback_client::Operation::{self, ListBackups, ListContributorInsights, ListExports, ListImports, ListTables};
 use lookback_client::body::table_name;
 use lookback_differential::fields::description::source_table;
 use lookback_findings::finding::{Finding, Got, Wanted};
@@ -20,7 +22,7 @@ const FRACTION_S_MAX: f64 = 0.999;
 const NAMING_CURSORS: [&str; 2] = ["/LastEvaluatedBackupArn", "/LastEvaluatedTableName"];
 
 pub(super) struct Listing {
-    operation: &'static str,
+    operation: Operation,
     /// The member of the response that has the entries.
     entries: &'static str,
     /// The member of the request that limits them.
@@ -30,12 +32,12 @@ pub(super) struct Listing {
 }
 
 static LISTINGS: [Listing; 5] = [
-    Listing { operation: "ListBackups", entries: "BackupSummaries", limit: "Limit", arn: Some("BackupArn") },
-    Listing { operation: "ListExports", entries: "ExportSummaries", limit: "MaxResults", arn: Some("ExportArn") },
-    Listing { operation: "ListImports", entries: "ImportSummaryList", limit: "PageSize", arn: Some("ImportArn") },
-    Listing { operation: "ListTables", entries: "TableNames", limit: "Limit", arn: None },
+    Listing { operation: ListBackups, entries: "BackupSummaries", limit: "Limit", arn: Some("BackupArn") },
+    Listing { operation: ListExports, entries: "ExportSummaries", limit: "MaxResults", arn: Some("ExportArn") },
+    Listing { operation: ListImports, entries: "ImportSummaryList", limit: "PageSize", arn: Some("ImportArn") },
+    Listing { operation: ListTables, entries: "TableNames", limit: "Limit", arn: None },
     Listing {
-        operation: "ListContributorInsights",
+        operation: ListContributorInsights,
         entries: "ContributorInsightsSummaries",
         limit: "MaxResults",
         arn: None,
@@ -43,7 +45,7 @@ static LISTINGS: [Listing; 5] = [
 ];
 
 impl Listing {
-    pub fn of(operation: &str) -> Option<&'static Self> {
+    pub fn of(operation: Operation) -> Option<&'static Self> {
         LISTINGS.iter().find(|it| it.operation == operation)
     }
 
@@ -118,7 +120,7 @@ impl Listing {
         }
         let arn = self.arn.and_then(|it| entry.text(it));
         let of_arn = arn.filter(|it| it.contains(":table/")).map(table_name);
-        let listed = [entry.text("TableName"), source_table(entry), of_arn];
+        let listed = [entry.text("TableName"), entry.text("TableArn").map(table_name), of_arn];
         let is_other_table = |wanted| listed.into_iter().flatten().any(|it| it != wanted);
         let wanted_type = input.text("BackupType").unwrap_or("USER");
         let other_type = entry.text("BackupType").filter(|it| *it != wanted_type);
@@ -131,7 +133,7 @@ impl Listing {
             arn == start || (is_invented && arn < start)
         };
 
-        source_table(input).is_some_and(is_other_table)
+        source_table(&Input::of(input)).is_some_and(is_other_table)
             || (other_type.is_some() && wanted_type != "ALL")
             || after_s("TimeRangeLowerBound").is_some_and(|it| it < -FRACTION_S_MAX)
             || after_s("TimeRangeUpperBound").is_some_and(|it| it > FRACTION_S_MAX)

@@ -17,6 +17,7 @@ use std::collections::BTreeSet;
 use lookback_case_format::knowledge::changes::{is_equal, says_nothing};
 use lookback_case_format::knowledge::row_of_member;
 use lookback_case_format::knowledge::table::{FieldClass, KnowledgeRow, Presence, Topic};
+use lookback_client::Operation;
 use lookback_findings::finding::{Finding, Got, Wanted};
 use lookback_findings::json::{Json, anywhere, child, elements};
 use lookback_findings::margins::LAG_WAIT_S;
@@ -36,7 +37,7 @@ const STATUSES_OF_RECOVERY: [&str; 3] = ["BackupStatus", "ExportStatus", "Import
 /// Two descriptions of one table, backup or job.
 #[derive(Clone, Copy)]
 pub(super) struct Comparison<'c> {
-    operation: &'c str,
+    operation: Operation,
     /// Whose rows apply.
     topic: Topic,
     earlier: &'c Value,
@@ -57,7 +58,7 @@ struct Member<'m> {
 }
 
 impl<'c> Comparison<'c> {
-    pub fn new(operation: &'c str, earlier: &'c Value, later: &'c Value, history: History<'c>) -> Self {
+    pub fn new(operation: Operation, earlier: &'c Value, later: &'c Value, history: History<'c>) -> Self {
         // A deleted backup may be described with fewer members.
         let is_deleted = |it: &Value| it.is("BackupStatus", "DELETED");
         let is_settled = |it| pending_status(it).is_none() && !anywhere(it, &is_deleted);

@@ -6,10 +6,13 @@
 use std::time::Duration;
 
 use futures::FutureExt;
-use lookback_client::access::Access;
+use lookback_client::Access;
+use lookback_client::Operation::{
+    self, CreateTable, DeleteBackup, ImportTable, RestoreTableFromBackup, RestoreTableToPointInTime,
+};
 use lookback_client::{Caller, Request, Target};
 use lookback_differential::fields::description::{arn_of, changed_table, description, identities_of};
-use lookback_findings::json::{Json, body_of};
+use lookback_findings::json::Json;
 use lookback_in_process::model::Model;
 use lookback_reference::{Choices, Settings};
 use serde_json::{Value, json};
@@ -22,7 +25,7 @@ use crate::run::Answer;
 const PAUSES_S: [u64; 6] = [0, 2, 5, 20, 120, 3_600];
 
 /// The operations whose table is a copy.
-const COPYING: [&str; 3] = ["RestoreTableFromBackup", "RestoreTableToPointInTime", "ImportTable"];
+const COPYING: [Operation; 3] = [RestoreTableFromBackup, RestoreTableToPointInTime, ImportTable];
 
 /// A request that the service has accepted, and that may have changed something other than items.
 pub(super) struct Change {
@@ -35,26 +38,23 @@ pub(super) struct Change {
 
 impl Change {
     pub fn of(request: &Request, answer: &Answer) -> Self {
-        let input = body_of(request);
-        let table = match input.has("ResourceArn") {
-            true => table_of(&input),
-            false => changed_table(&request.operation, &input),
-        };
+        let input = request.input();
+        let table = if input.resource_arn.is_some() { table_of(input) } else { changed_table(request) };
         let arn = answer.json.as_ref().and_then(|it| arn_of(description(it)));
         Self { request: request.clone(), table: table.map(str::to_owned), arn: arn.map(str::to_owned) }
     }
 
     fn makes_copy(&self) -> bool {
-        COPYING.contains(&self.request.operation.as_str())
+        COPYING.contains(&self.request.operation)
     }
 
     /// What the model gets in its place. A copy begins without tags, TTL and other such settings, like any new table.
     fn for_model(&self) -> Request {
         if !self.makes_copy() {
             // Each service numbers the revisions of a policy in its own way.
-            let mut input = body_of(&self.request);
+            let mut input = self.request.body.json();
             input.unset("ExpectedRevisionId");
-            return Request::of(&self.request.operation, &input);
+            return Request::of(self.request.operation, &input);
         }
         let table = json!({
             "TableName": self.table,
@@ -62,7 +62,7 @@ impl Change {
             "KeySchema": [{ "AttributeName": "pk", "KeyType": "HASH" }],
             "AttributeDefinitions": [{ "AttributeName": "pk", "AttributeType": "S" }],
         });
-        Request::of("CreateTable", &table)
+        Request::of(CreateTable, &table)
     }
 }
 
@@ -93,7 +93,7 @@ impl History<'_> {
 
     pub fn may_have_deleted_backup(&self) -> bool {
         let mut requests = self.changes.iter().map(|it| &it.request);
-        !self.is_complete || requests.any(|it| it.operation == "DeleteBackup")
+        !self.is_complete || requests.any(|it| it.operation == DeleteBackup)
     }
 
     /// Whether an ARN names a table of the program, although no response to a change has had it.
@@ -112,9 +112,9 @@ impl History<'_> {
         let model = slowest_model(changes.first()?.arn.as_deref()?);
         // A model without exports and imports responds at once.
         let call = |request: &Request| model.call(request).now_or_never()?.ok().map(Answer::new);
-        let mut unpaged = body_of(read);
+        let mut unpaged = read.body.json();
         unpaged.unset("MaxResults");
-        let unpaged = Request::of(&read.operation, &unpaged);
+        let unpaged = Request::of(read.operation, &unpaged);
         let mut states = Vec::new();
         for change in changes {
             call(&change.for_model()).filter(Answer::is_ok)?;
@@ -125,7 +125,7 @@ impl History<'_> {
             }
         }
         // A listing may lag behind even the creation of its table.
-        if Access::of(&read.operation) == Access::Listing && states.iter().any(Answer::is_ok) {
+        if read.operation.access() == Access::Listing && states.iter().any(Answer::is_ok) {
             states.push(empty_listing());
         }
         Some(states)

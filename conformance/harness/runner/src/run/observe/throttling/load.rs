@@ -7,6 +7,7 @@
 use lookback_case_format::case::CallStep;
 use lookback_case_format::case::generated::{BURST, RATES};
 use lookback_case_format::case::rates::{Beat, QUIET_S, RatePattern, SameCalls, judged_rate};
+use lookback_client::Operation::{self, ListBackups, RestoreTableFromBackup};
 use lookback_client::Request;
 use lookback_findings::finding::{Insight, StepId};
 use lookback_findings::json::Json;
@@ -22,7 +23,7 @@ use crate::run::observe::session::Session;
 /// A burst has as many calls as the documented rate allows in this many seconds. It clearly exceeds that rate only if
 /// it is over in half that time.
 const BURST_S: u16 = 6;
-const BURST_OPERATION: &str = "ListBackups";
+const BURST_OPERATION: Operation = ListBackups;
 /// For so many seconds, calls are sent again whose throttle other cases may have caused. A run alone has to wait for
 /// all of those.
 const RETRIES_S_MAX: f64 = 30.0;
@@ -37,7 +38,7 @@ struct Burst {
 }
 
 pub(crate) fn is_load(step: &CallStep) -> bool {
-    [RATES, BURST].contains(&step.call.as_str())
+    [RATES, BURST].contains(&step.call)
 }
 
 /// Runs either step. Its calls depend on timing, so a recording has only its result.
@@ -84,7 +85,7 @@ impl PatternSender<'_, '_> {
         // A limit of a day or a total may be used up, and a repetition of the pattern may not reach it again.
         let one_call = RatePattern::of_beat(Beat {
             rounds: 1,
-            calls: vec![SameCalls::new(&throttle.operation, throttle.input.clone(), 1)],
+            calls: vec![SameCalls::new(throttle.operation, throttle.input.clone(), 1)],
             ..Beat::default()
         });
         // A throttle that is proved counts even if the run ends before it is explained.
@@ -103,13 +104,13 @@ impl PatternSender<'_, '_> {
         }
         match &pattern.name {
             // The restores of a pattern are all rejected, so they fill no quota.
-            _ if throttle.operation == "RestoreTableFromBackup" && throttle.is_of_quota() => {
+            _ if throttle.operation == RestoreTableFromBackup && throttle.is_of_quota() => {
                 let summary = "RestoreTableFromBackup fails with LimitExceededException after many restores have ended or were rejected";
                 throttle.summary = Some(summary.to_owned());
             }
             Some(name) => throttle.summary = Some(summary(&throttle, name, is_lasting)),
             None if throttle.is_within_rate => {
-                let is_shared = self.is_shared(pattern, &throttle.operation).await;
+                let is_shared = self.is_shared(pattern, throttle.operation.name()).await;
                 throttle.is_shared = is_shared.unwrap_or(false);
             }
             None => {}
@@ -139,7 +140,7 @@ impl PatternSender<'_, '_> {
 
     /// Whether an operation is not throttled by itself, and is throttled again beside the others.
     async fn is_shared(&mut self, pattern: &RatePattern, throttled: &str) -> Result<bool, Stop> {
-        let alone = pattern.clone().only(throttled);
+        let alone = pattern.clone().only(throttled.into());
         Ok(self.send(&alone).await?.is_none() && self.send(pattern).await?.is_some())
     }
 
@@ -157,11 +158,11 @@ impl PatternSender<'_, '_> {
             (StepId::AT_ANY_STEP, "although no second had more calls")
         };
         let got = format!("{}, {circumstance}", throttle.response);
-        let rate = judged_rate(&throttle.operation).unwrap_or_default();
+        let rate = judged_rate(throttle.operation).unwrap_or_default();
         let mut finding = finding(rate.into(), got);
         finding.insight = throttle.summary.map(Insight::Generated);
         session.calls.last_exchange = None;
-        let step = StepId::of_any_call(position, &throttle.operation);
+        let step = StepId::of_any_call(position, throttle.operation);
         session.record_mismatch(session.findings(vec![finding]).in_step(&step));
     }
 
@@ -208,7 +209,7 @@ impl PatternSender<'_, '_> {
         let mut late = RateTally::default();
         for number in 0..BURST_S * rate {
             for (calls, answer) in self.send_beat(&one_call).await? {
-                let request = Request::of(&calls.call, &calls.input);
+                let request = Request::of(calls.call, &calls.input);
                 self.session.check_supported(&request, &answer)?;
                 let tally = if number < rate { &mut early } else { &mut late };
                 tally.add(calls, &answer);
@@ -223,7 +224,7 @@ impl PatternSender<'_, '_> {
 
 /// What has happened in the pattern with this name, as a reason of the row of the rates.
 fn summary(throttle: &Throttle, name: &str, is_lasting: bool) -> String {
-    let operation = &throttle.operation;
+    let operation = throttle.operation;
     let rate = judged_rate(operation).unwrap_or_default();
     let symptom = match &throttle.error {
         Some(error) => format!("fails with {error}"),

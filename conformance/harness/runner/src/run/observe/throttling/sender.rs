@@ -9,8 +9,9 @@ use std::collections::{BTreeMap, VecDeque};
 use futures::future::join_all;
 use lookback_case_format::case::rates::{Beat, LIMITED, QUIET_S, RatePattern, SameCalls, judged_rate};
 use lookback_case_format::program::DAY_S;
+use lookback_client::Operation::{self, CreateBackup, DeleteBackup};
 use lookback_client::Request;
-use lookback_findings::json::{Json, body_of};
+use lookback_findings::json::Json;
 use lookback_judge::journal::Stop;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -34,7 +35,7 @@ const QUOTA_ERROR: &str = "LimitExceededException";
 /// A call that was rejected for a limit.
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct Throttle {
-    pub operation: String,
+    pub operation: Operation,
     pub response: String,
     /// Whether no other case can have caused it.
     #[serde(default)]
@@ -58,7 +59,7 @@ impl Throttle {
     fn of(calls: &SameCalls, answer: &Answer) -> Self {
         let error = answer.error().unwrap_or("a server error");
         Self {
-            operation: calls.call.clone(),
+            operation: calls.call,
             response: answer.outline(),
             // The other rejections may be due to a quota or a load, which other cases share.
             is_within_rate: answer.raw.is_within_rate && is_rate_error(answer),
@@ -145,13 +146,13 @@ impl<'l, 'a> PatternSender<'l, 'a> {
         let beats = pattern.beats.iter();
         for beat in beats.flat_map(|it| std::iter::repeat_n(it, it.rounds.into())) {
             for (operation, taken) in &taken {
-                self.wait_for_room(beat, operation, taken).await?;
+                self.wait_for_room(beat, *operation, taken).await?;
             }
             (began.wait_on_service(env, f64::from(beat.after_ms) / 1e3)).await?;
             began = Moment::now(env).await?;
             for (calls, answer) in self.send_beat(beat).await? {
-                if LIMITED.contains(&&*calls.call) && !beat.exceeds_rate(&calls.call) {
-                    let tally = tallies.entry((&calls.call, calls.input.to_string()));
+                if LIMITED.contains(&calls.call) && !beat.exceeds_rate(calls.call) {
+                    let tally = tallies.entry((calls.call.name(), calls.input.to_string()));
                     tally.or_default().add(calls, &answer);
                 }
             }
@@ -160,10 +161,10 @@ impl<'l, 'a> PatternSender<'l, 'a> {
             }
             let answered = Moment::now(env).await?;
             for (operation, taken) in &mut taken {
-                let is_excess = beat.exceeds_rate(operation);
+                let is_excess = beat.exceeds_rate(*operation);
                 let taken_s = if is_excess { QUIET_S } else { SECOND_S };
-                (0..beat.count_of(operation)).for_each(|_| taken.push_front((answered, taken_s)));
-                taken.truncate(judged_rate(operation).unwrap_or_default().into());
+                (0..beat.count_of(*operation)).for_each(|_| taken.push_front((answered, taken_s)));
+                taken.truncate(judged_rate(*operation).unwrap_or_default().into());
             }
         }
         let mut rejections = Vec::from_iter(tallies.into_values().flat_map(RateTally::rejections));
@@ -171,7 +172,7 @@ impl<'l, 'a> PatternSender<'l, 'a> {
         Ok(most_telling(rejections))
     }
 
-    async fn wait_for_room(&self, beat: &Beat, operation: &str, taken: &TakenRoom) -> Result<(), Stop> {
+    async fn wait_for_room(&self, beat: &Beat, operation: Operation, taken: &TakenRoom) -> Result<(), Stop> {
         let count = beat.count_of(operation);
         let rate = usize::from(judged_rate(operation).unwrap_or_default());
         match taken.get(rate.saturating_sub(count)).filter(|_| count > 0) {
@@ -184,14 +185,14 @@ impl<'l, 'a> PatternSender<'l, 'a> {
     /// longer, because it keeps to the rate of DeleteBackup in real time.
     pub async fn delete_backups(&mut self) -> Result<(), Stop> {
         self.waits_in_real_time = false;
-        let rate = judged_rate("DeleteBackup").unwrap_or_default();
+        let rate = judged_rate(DeleteBackup).unwrap_or_default();
         let mut pause_s = SECOND_S;
         let mut patience_s = CREATING_S_MAX;
         while self.session.env.has_movable_clock() && !self.backups.is_empty() && patience_s > 0.0 {
             self.pause(pause_s).await?;
             let count_before = self.backups.len();
             let count = u16::try_from(count_before).map_or(rate, |it| it.min(rate));
-            let beat = Beat { calls: vec![SameCalls::new("DeleteBackup", json!({}), count)], ..Beat::default() };
+            let beat = Beat { calls: vec![SameCalls::new(DeleteBackup, json!({}), count)], ..Beat::default() };
             self.send_beat(&beat).await?;
             if self.backups.len() < count_before {
                 pause_s = SECOND_S;
@@ -236,7 +237,7 @@ impl<'l, 'a> PatternSender<'l, 'a> {
         let created = answer.at("/BackupDetails/BackupArn");
         self.backups.extend(created.cloned());
         if deletes_own_backup(calls) {
-            let arn = body_of(request).at("BackupArn").clone();
+            let arn = json!(request.input().backup_arn);
             let may_work_later = is_limit(answer) || answer.error() == Some("BackupInUseException");
             match may_work_later {
                 true => self.backups.push_back(arn),
@@ -248,7 +249,7 @@ impl<'l, 'a> PatternSender<'l, 'a> {
     /// `None` for DeleteBackup while there has been nothing to delete.
     fn request(&mut self, calls: &SameCalls) -> Option<Request> {
         let mut input = calls.input.clone();
-        if calls.call == "CreateBackup" {
+        if calls.call == CreateBackup {
             self.created_count += 1;
             let name = format!("{}-{}", self.session.resources.prefix, self.created_count);
             input.set("BackupName", name);
@@ -256,7 +257,7 @@ impl<'l, 'a> PatternSender<'l, 'a> {
             let arn = self.backups.pop_front();
             input.set("BackupArn", arn.or_else(|| self.last_deleted.clone())?);
         }
-        Some(Request { keeps_own_pace: LIMITED.contains(&&*calls.call), ..Request::of(&calls.call, &input) })
+        Some(Request { keeps_own_pace: LIMITED.contains(&calls.call), ..Request::of(calls.call, &input) })
     }
 
     pub async fn pause(&self, seconds: f64) -> Result<(), Stop> {
@@ -275,5 +276,5 @@ impl<'l, 'a> PatternSender<'l, 'a> {
 }
 
 fn deletes_own_backup(calls: &SameCalls) -> bool {
-    calls.call == "DeleteBackup" && calls.input.get("BackupArn").is_none()
+    calls.call == DeleteBackup && calls.input.get("BackupArn").is_none()
 }

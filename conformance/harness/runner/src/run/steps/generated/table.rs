@@ -9,6 +9,7 @@ use std::collections::{BTreeSet, VecDeque};
 
 use lookback_case_format::case::generated::{Indexes, TableData};
 use lookback_client::Caller;
+use lookback_client::Operation::Scan;
 use lookback_findings::equality::key_text;
 use lookback_findings::finding::{Blamed, Place};
 use lookback_findings::json::Json;
@@ -52,7 +53,7 @@ pub async fn check_table(
         let mut allowed_versions = AllowedVersions::between(&dataset_of(session, oldest)?, &dataset);
         let mut first_scan = ReadComparison::new(schema, []);
         first_scan.collected = Some(Vec::new());
-        View::of(table, schema, &contents).read_pages(session, "Scan", json!({}), &mut first_scan).await?;
+        View::of(table, schema, &contents).read_pages(session, Scan, json!({}), &mut first_scan).await?;
         for (key, item) in first_scan.collected.iter().flatten() {
             allowed_versions.accept_if_legal(&mut contents, key, Some(item));
         }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use lookback_client::Operation::{self, BatchGetItem, GetItem, Query, Scan};
 use lookback_client::Request;
 use lookback_client::pagination::Cursors;
 use lookback_findings::finding::{Aspect, Got, Mismatch, Read, ReadBy, Wanted};
@@ -80,7 +81,7 @@ impl<'a> View<'a> {
 
     pub async fn scan(&self, session: &mut Session<'_>) -> Comparisons {
         let mut comparison = ReadComparison::new(self.schema, self.items.iter().copied());
-        self.read_pages(session, "Scan", json!({}), &mut comparison).await?;
+        self.read_pages(session, Scan, json!({}), &mut comparison).await?;
         Ok(vec![comparison.finish(self.read(ReadBy::Scan))])
     }
 
@@ -92,7 +93,7 @@ impl<'a> View<'a> {
         let mut comparison = ReadComparison::new(self.schema, self.items.iter().copied());
         for segment in 0..2 {
             let input = json!({ "Segment": segment, "TotalSegments": 2, "Limit": SMALL_PAGE_ITEMS });
-            self.read_pages(session, "Scan", input, &mut comparison).await?;
+            self.read_pages(session, Scan, input, &mut comparison).await?;
         }
         Ok(vec![comparison.finish(self.read(ReadBy::ParallelScan))])
     }
@@ -114,7 +115,7 @@ impl<'a> View<'a> {
             "ExpressionAttributeValues": { ":h": partition.value() },
         });
         let mut comparison = ReadComparison::new(self.schema, items.iter().copied());
-        self.read_pages(session, "Query", input, &mut comparison).await?;
+        self.read_pages(session, Query, input, &mut comparison).await?;
         let [forwards, backwards] = match self.selects_all {
             true => [Aspect::AllAttributes, Aspect::AllAttributesBackwards],
             false => [Aspect::Plain, Aspect::Backwards],
@@ -141,7 +142,7 @@ impl<'a> View<'a> {
             "Limit": items.len() / 2 + 1,
         });
         let mut comparison = ReadComparison::new(self.schema, items);
-        self.read_pages(session, "Query", input, &mut comparison).await?;
+        self.read_pages(session, Query, input, &mut comparison).await?;
         comparisons.push(finished(comparison, backwards));
         Ok(comparisons)
     }
@@ -158,7 +159,7 @@ impl<'a> View<'a> {
             let on_item = |it: &Value| drop(batched.add(it));
             let (request, answer) = session.get_items(self.table, &keys, on_item).await?;
             batched.note_request(request, chunk.iter().map(|(key, _)| *key));
-            succeeded_or_abort(&answer, "BatchGetItem", &mut batched);
+            succeeded_or_abort(&answer, BatchGetItem, &mut batched);
         }
         let single_keys: Vec<_> = sample.iter().step_by(sample.len() / SINGLE_KEYS + 1).collect();
         let mut single = ReadComparison::new(self.schema, single_keys.iter().copied().filter_map(present));
@@ -166,7 +167,7 @@ impl<'a> View<'a> {
             let request = get_item(self.table, &key_json(self.schema, key));
             single.note_request(request.clone(), [*key]);
             let answer = session.send(request).await?;
-            if succeeded_or_abort(&answer, "GetItem", &mut single)
+            if succeeded_or_abort(&answer, GetItem, &mut single)
                 && let Some(item) = answer.at("/Item")
             {
                 single.add(item);
@@ -226,7 +227,7 @@ impl<'a> View<'a> {
     pub async fn read_pages(
         &self,
         session: &mut Session<'_>,
-        operation: &str,
+        operation: Operation,
         mut input: Value,
         comparison: &mut ReadComparison<'_>,
     ) -> Result<(), Stop> {
@@ -241,7 +242,7 @@ impl<'a> View<'a> {
             input.set("Select", "ALL_ATTRIBUTES");
         }
         let (_, sort_key) = self.key_names();
-        let ordered_by = sort_key.filter(|_| operation == "Query");
+        let ordered_by = sort_key.filter(|_| operation == Query);
         let is_forward = !input.has("ScanIndexForward");
         let mut previous: Option<Scalar> = None;
         let mut cursors = Cursors::expecting(comparison.total());
@@ -292,9 +293,9 @@ impl<'a> View<'a> {
 }
 
 /// Whether the read succeeded. An error is counted as a mismatch and aborts the comparison.
-fn succeeded_or_abort(answer: &Answer, operation: &str, comparison: &mut ReadComparison<'_>) -> bool {
+fn succeeded_or_abort(answer: &Answer, operation: Operation, comparison: &mut ReadComparison<'_>) -> bool {
     if !answer.is_ok() {
-        comparison.abort(Wanted::Success(operation.to_owned()), answer.into());
+        comparison.abort(Wanted::Success(operation), answer.into());
     }
     answer.is_ok()
 }

@@ -8,6 +8,8 @@ use std::collections::BTreeSet;
 
 use lookback_case_format::case::generated::WriteInput;
 use lookback_case_format::program;
+use lookback_client::Operation;
+use lookback_client::Operation::{BatchWriteItem, DescribeTable, PutItem, TransactWriteItems};
 use lookback_client::Request;
 use lookback_findings::equality::key_text;
 use lookback_findings::finding::{Damage, Finding, Place, Wanted, WrongPart};
@@ -79,7 +81,7 @@ pub async fn run_write(session: &mut Session<'_>, step: &program::Round) -> Resu
 }
 
 async fn arn_of_table(session: &mut Session<'_>, table: &str) -> Result<String, Stop> {
-    let request = Request::of("DescribeTable", &json!({ "TableName": table }));
+    let request = Request::of(DescribeTable, &json!({ "TableName": table }));
     let answer = session.send(request).await?;
     match answer.text("/Table/TableArn") {
         Some(arn) => Ok(arn.to_owned()),
@@ -174,7 +176,7 @@ impl RoundProgress {
             single.is_none_or(|it| it.body(&self.schema, "") == write.body(&self.schema, ""))
         };
         // A round that repeats a transaction, without effects, is about nothing else.
-        let is_transaction = write.operation == "TransactWriteItems" && !write.effects.is_empty();
+        let is_transaction = Operation::from(write.operation) == TransactWriteItems && !write.effects.is_empty();
         let is_expected = match sent {
             // A service that lacks a way of writing can still be tested with the others.
             Err(Stop::Unsupported(_)) if is_transaction || (takes_detours && !is_plain(write)) => !is_valid,
@@ -182,7 +184,7 @@ impl RoundProgress {
         };
         // One item that the service rejects must not keep the other 24 from being checked, nor one way of writing a
         // path.
-        let has_detour = || write.operation == "BatchWriteItem" || (takes_detours && !is_plain(write));
+        let has_detour = || Operation::from(write.operation) == BatchWriteItem || (takes_detours && !is_plain(write));
         if is_expected || !is_valid || !has_detour() {
             self.record(write, is_expected);
             return Ok(());
@@ -220,7 +222,7 @@ impl RoundProgress {
         let was_already_applied =
             write.expected == Expected::AcceptedOnce && answer.error() == Some("ConditionalCheckFailedException");
         if is_valid == (answer.is_ok() || was_already_applied) {
-            if write.operation == "TransactWriteItems" && write.effects.is_empty() {
+            if Operation::from(write.operation) == TransactWriteItems && write.effects.is_empty() {
                 let difference = Finding {
                     clause: Some("ITEM-019".to_owned()),
                     ..Finding::new(Place::Error, Wanted::NoSecondEffect, (&answer).into())
@@ -229,7 +231,7 @@ impl RoundProgress {
             }
             return Ok(true);
         }
-        let operation = write.operation.to_owned();
+        let operation = Operation::from(write.operation);
         let wanted = match write.expected {
             Expected::Invalid => Wanted::Invalid(operation),
             Expected::ConditionFails => Wanted::FailedCondition(operation),
@@ -238,7 +240,7 @@ impl RoundProgress {
         let key = write.effects.first().map(|(key, _)| key);
         self.misanswered.push(WrongPart {
             key: key.map(|it| key_text(&key_json(&self.schema, it))),
-            within: vec![write.operation.to_owned()],
+            within: vec![operation.to_string()],
             damage: Damage::Other,
             wanted: wanted.clone(),
             got: (&answer).into(),
@@ -246,7 +248,7 @@ impl RoundProgress {
         });
         let failure = session.fail(vec![Finding::new(Place::Error, wanted, (&answer).into())]);
         // Other operations may mean the item by this error, which must not keep a path from being judged.
-        let table_is_gone = write.operation == "PutItem" || session.transcript().is_none();
+        let table_is_gone = Operation::from(write.operation) == PutItem || session.transcript().is_none();
         if table_is_gone && answer.error() == Some("ResourceNotFoundException") {
             return Err(failure);
         }

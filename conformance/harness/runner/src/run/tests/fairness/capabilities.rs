@@ -1,11 +1,14 @@
 //! A capability that the target does not offer is told apart from one that is broken.
 
 use super::*;
+use lookback_client::Operation;
 
 #[tokio::test(start_paused = true)]
 async fn an_always_rejected_capability_fails_with_a_hint_until_it_is_declared_missing() {
-    let network = faulty_network(|request| match request.operation.as_str() {
-        "UpdateContinuousBackups" => Delivery::RespondWith(error(400, "ContinuousBackupsUnavailableException")),
+    let network = faulty_network(|request| match request.operation {
+        Operation::UpdateContinuousBackups => {
+            Delivery::RespondWith(error(400, "ContinuousBackupsUnavailableException"))
+        }
         _ => Delivery::Delivered,
     });
     let (case, undeclared) = (case_by_id("export-full/starts-in-progress"), options());
@@ -35,8 +38,8 @@ async fn an_always_rejected_capability_fails_with_a_hint_until_it_is_declared_mi
 
 #[tokio::test(start_paused = true)]
 async fn an_error_about_one_resource_does_not_suggest_that_a_capability_is_missing() {
-    let network = faulty_network(|request| match request.operation.as_str() {
-        "CreateBackup" => Delivery::RespondWith(error(400, "TableNotFoundException")),
+    let network = faulty_network(|request| match request.operation {
+        Operation::CreateBackup => Delivery::RespondWith(error(400, "TableNotFoundException")),
         _ => Delivery::Delivered,
     });
     let (case, options) = (case_by_id("restore/all-items"), options());
@@ -70,7 +73,7 @@ async fn data_cases_omit_the_kind_of_index_that_the_target_does_not_offer() {
             let body = String::from_utf8_lossy(&request.body);
             assert!(!body.contains(&format!("{kind}SecondaryIndex")), "{body}");
             // The other kind of index is still read.
-            match index_loses_items && request.operation == "Scan" && body.contains("IndexName") {
+            match index_loses_items && request.operation == Operation::Scan && body.contains("IndexName") {
                 true => Delivery::RespondWith(Ok((200, json!({ "Items": [] })))),
                 false => Delivery::Delivered,
             }

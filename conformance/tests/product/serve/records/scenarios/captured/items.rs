@@ -267,7 +267,7 @@ impl Service {
         for (bytes, status, has_body) in [(1 << 24, 400, true), ((1 << 24) + 1, 413, false)] {
             let mut body = writes.to_string().into_bytes();
             body.resize(bytes, b' ');
-            let request = Request { body, ..Request::of("BatchWriteItem", &writes) };
+            let request = Request { body: body.into(), ..Request::of("BatchWriteItem", &writes) };
             let response = self.model.call(&request).await.unwrap();
             self.shows("22.15", (response.status, !response.body.is_empty()), (status, has_body));
         }
