@@ -13,7 +13,7 @@ use lookback_check::check::{Selection, SmokeProfile};
 use lookback_check::cli::{CheckArgs, Profile};
 use lookback_check::report::paths::{self, PathsRow};
 use lookback_check::report::table::{Column, MARKS, replace_section, totals};
-use lookback_explore::judge::items::known::{EvidenceClass, KnownCauses, Matchers};
+use lookback_differential_items::known::{EvidenceClass, KnownCauses, Matchers};
 use lookback_explore::report::table;
 use lookback_runner::run::Verdict;
 use lookback_stored_files::expectations::Expectations;

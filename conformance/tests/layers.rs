@@ -9,7 +9,7 @@ const LAYERS: [&[&str]; 9] = [
     &["model/"],
     &["conformance/support/"],
     &["conformance/access/"],
-    &["conformance/server/"],
+    &["conformance/hosting/"],
     &["conformance/harness/", "conformance/rehearsal"],
     &["conformance/setup"],
     &["sim"],
@@ -54,8 +54,8 @@ fn no_import_runs_upward() {
 fn a_package_is_named_after_its_folder() {
     for (name, folder) in folders() {
         let last = folder.rsplit('/').next().unwrap();
-        let own_name = format!("lookback-{last}");
-        assert!(name == own_name || name == format!("lookback-simulate-{last}"), "{name} is in {folder}");
+        let is_named = ["", "simulate-", "differential-"].iter().any(|group| name == format!("lookback-{group}{last}"));
+        assert!(is_named, "{name} is in {folder}");
     }
 }
 
@@ -110,7 +110,7 @@ fn only_loading_saving_and_checksums_read_the_json_of_a_case() {
         "explore/src/save/entry.rs",
         "explore/src/save/case_file.rs",
         "explore/src/shrink/assertion.rs",
-        "reproduce/src/literal.rs",
+        "sequence/src/literal.rs",
     ];
     let root = conformance();
     let reads = |code: &str| {
@@ -121,7 +121,7 @@ fn only_loading_saving_and_checksums_read_the_json_of_a_case() {
         is_read_of("case") || is_read_of("plain") || (code.contains("impl Case {") && is_read_of("self"))
     };
     let crates =
-        ["commands", "tools", "harness", "access", "server", "support"].map(|it| root.join(it).read_dir().unwrap());
+        ["commands", "tools", "harness", "access", "hosting", "support"].map(|it| root.join(it).read_dir().unwrap());
     let mut readers =
         Vec::from_iter(crates.into_iter().flatten().flat_map(|it| sources(&it.unwrap().path().join("src"))));
     readers.retain(|path| {

@@ -11,7 +11,8 @@ use lookback_case_format::corpus::Corpus;
 use lookback_client::Operation;
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
 use lookback_findings::finding::RecoveryPath;
-use lookback_machine::{Feature, ProgramPlan, Script};
+use lookback_generator::ProgramPlan;
+use lookback_machine::{Feature, Script};
 use lookback_mutants::catalogue::stories::{empty_histories, names_arn};
 use lookback_runner::run::Verdict;
 

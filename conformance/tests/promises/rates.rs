@@ -8,8 +8,9 @@ use lookback_client::{Need, Target};
 use lookback_engine::pool::Pool;
 use lookback_engine::{Engine, RerunPolicy};
 use lookback_findings::finding::Insight;
+use lookback_generator::{RateKind, rate_program};
 use lookback_in_process::model::Model as ModelTarget;
-use lookback_machine::{Feature, RateKind, rate_program};
+use lookback_machine::Feature;
 use lookback_reference::{Choices, Settings, Throttling};
 use lookback_runner::run::{CaseResult, Verdict};
 

@@ -11,6 +11,7 @@ mod aws;
 mod baseline;
 mod incidents;
 mod monitor;
+#[cfg(feature = "test-support")]
 pub mod one_by_one;
 mod output;
 mod page;
@@ -34,11 +35,11 @@ use lookback_reporting::incidents::IncidentLog;
 
 use crate::judge::expectations::ExpectedCauses;
 use crate::judge::exploration::Exploration;
-use crate::judge::items::known::{KnownCauses, Matchers};
 use crate::judge::recovery::RecoverySummary;
 use crate::report::{corpus, table};
 use crate::search::regressions::load_regressions;
 use args::ExploreArgs;
+use lookback_differential_items::known::{KnownCauses, Matchers};
 use saved::Failures;
 use services::OpenedService;
 

@@ -1,6 +1,5 @@
 //! Decides what is wrong in the results of programs, and what that means for the exit status.
 //!
-//! - `items` compares the responses to programs of reads and writes with those of a reference service.
 //! - `recovery` turns the results of programs of backups, restores, exports and imports into findings.
 //! - `sdk` finds the responses that the AWS SDK cannot parse.
 //! - `expectations` is the file of the failures that a user has accepted.
@@ -8,7 +7,6 @@
 
 pub mod expectations;
 pub mod exploration;
-pub mod items;
 pub mod recovery;
 pub mod sdk;
 pub mod services;

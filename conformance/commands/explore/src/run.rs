@@ -1,17 +1,13 @@
-//! Runs programs on a service: recovery programs as test cases, and item programs call by call on a [`side::Side`].
+//! Runs recovery programs on a service, as test cases.
 //!
 //! [`Explorer`] holds the state for recovery programs. This file only creates it. `run/recovery.rs` adds the methods
 //! that run programs, and `search` and `shrink` add those that build on them.
 
-mod batch;
-pub(crate) mod pages;
-pub(crate) mod patience;
 pub(crate) mod recovery;
-pub mod side;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
 use lookback_client::time_limit::TimeLimit;
@@ -21,10 +17,10 @@ use lookback_engine::pool::Pool;
 pub use lookback_engine::pool::TargetFactory;
 pub(crate) use lookback_engine::pool::core_count;
 use lookback_findings::finding::RecoveryPath;
+pub(crate) use lookback_findings::sync::lock;
 use lookback_gate::baseline::Scope;
 use lookback_launch::started::{Instance, Launcher};
 
-use crate::draw::Planned;
 use crate::settings::Settings;
 
 /// The default number of processes is this many for each core, up to `PROCESSES_MAX`.
@@ -35,11 +31,6 @@ const PROCESSES_MAX: usize = 16;
 /// run instead of being reported as a result of the service.
 pub(crate) fn joined<T>(result: Result<T, tokio::task::JoinError>) -> T {
     result.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))
-}
-
-/// Ignores poisoning, because a panic ends the run anyway.
-pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Runs, shrinks and replays recovery programs on one service.
@@ -63,7 +54,8 @@ pub struct Explorer {
     pub(crate) unsteady: Mutex<BTreeSet<String>>,
     /// If set, collects the programs as they start. `cli::one_by_one` uses that to list the programs of a run for
     /// tests.
-    pub(crate) started_programs: Option<Mutex<Vec<Planned>>>,
+    #[cfg(feature = "test-support")]
+    pub(crate) started_programs: Option<Mutex<Vec<crate::draw::Planned>>>,
 }
 
 impl Explorer {
@@ -88,6 +80,7 @@ impl Explorer {
             untested_count: AtomicUsize::new(0),
             explained: Mutex::default(),
             unsteady: Mutex::default(),
+            #[cfg(feature = "test-support")]
             started_programs: None,
         }
     }

@@ -2,6 +2,7 @@
 //! reaches its number of steps or its time limit. `recovery` has the loop for backup and restore programs, and `items`
 //! the one for item programs.
 
+#[cfg(feature = "test-support")]
 mod alone;
 mod batch;
 mod confirm;

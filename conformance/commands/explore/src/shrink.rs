@@ -15,10 +15,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use lookback_traffic::program::tree::ValueTree as _;
 use lookback_traffic::program::{Program, program};
 
-use crate::judge::items::ServicePair;
-use crate::judge::items::difference::ItemCause;
-use crate::judge::items::execute::DifferingStep;
 use crate::settings::ItemSettings;
+use lookback_differential_items::ServicePair;
+use lookback_differential_items::difference::ItemCause;
+use lookback_differential_items::execute::DifferingStep;
 
 /// The smallest program found, and what differs in it.
 #[derive(Clone, Debug)]

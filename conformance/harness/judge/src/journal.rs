@@ -91,7 +91,7 @@ pub enum Fact {
     Observed(String),
     /// The most recent failure prevented a comparison of items.
     NotCompared(Gap),
-    /// The fields of a response were not [compared](lookback_differential::fields) with the reference model's, for this
+    /// The fields of a response were not [compared](lookback_differential_fields::fields) with the reference model's, for this
     /// reason.
     FieldsNotCompared(NotCompared),
     /// The files of an export could not be read, so its format is not judged.

@@ -29,18 +29,18 @@ mod waits;
 mod window_ends;
 mod writes;
 
-pub(crate) use descriptions::SETTINGS_SUBJECT;
-pub(crate) use faults::PlannedFault;
-pub(crate) use reads::ItemsCheck;
-pub(crate) use reported_time::REPORTED_TIME_CLAUSE;
-pub(crate) use retries::REPEATED_SUBJECT;
+pub use descriptions::SETTINGS_SUBJECT;
+pub use faults::PlannedFault;
+pub use reads::ItemsCheck;
+pub use reported_time::REPORTED_TIME_CLAUSE;
+pub use retries::REPEATED_SUBJECT;
 
 use crate::Machine;
 use crate::operation::{Export, Import, ImportFiles, Name, Operation, RestoreSource, Writers};
 use crate::time::BAND_S;
 
 /// The clause of steps that check no rule of DynamoDB.
-pub(crate) const NO_CLAUSE: &str = "";
+pub const NO_CLAUSE: &str = "";
 
 /// The errors of a table that is too new for backups (PITR-CFG-020, BACKUP-CREATE-011).
 const NOT_READY_ERRORS: [&str; 2] = ["TableNotFoundException", "ContinuousBackupsUnavailableException"];

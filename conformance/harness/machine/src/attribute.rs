@@ -8,7 +8,7 @@ use crate::Item;
 
 /// A type that the attribute of a key can have: bytes, a number or a string.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Scalar {
+pub enum Scalar {
     B,
     N,
     S,
@@ -61,7 +61,7 @@ impl Scalar {
 
 /// An attribute in the key of a table or of an index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Attribute {
+pub struct Attribute {
     pub name: &'static str,
     pub kind: Scalar,
 }
@@ -93,7 +93,7 @@ impl Attribute {
 /// The key with this number, made of [plain](Scalar::plain) values. If there is a sort key, `per_partition` consecutive
 /// numbers share a partition. For example, the number 7 with 3 per partition gives the partition key 2 and the sort
 /// key 7.
-pub(crate) fn numbered_key(schema: &[Attribute], number: u64, per_partition: u64) -> Item {
+pub fn numbered_key(schema: &[Attribute], number: u64, per_partition: u64) -> Item {
     let mut key = Item::new();
     if let [partition_key, _sort_key] = schema {
         partition_key.set_plain(&mut key, number / per_partition);
@@ -106,7 +106,7 @@ pub(crate) fn numbered_key(schema: &[Attribute], number: u64, per_partition: u64
 }
 
 /// A copy of an item with further attributes, which replace those of the same names.
-pub(crate) fn with_attributes<'a>(item: &Item, attributes: impl IntoIterator<Item = (&'a str, Value)>) -> Item {
+pub fn with_attributes<'a>(item: &Item, attributes: impl IntoIterator<Item = (&'a str, Value)>) -> Item {
     let mut item = item.clone();
     for (name, value) in attributes {
         item.insert(name.to_owned(), value);

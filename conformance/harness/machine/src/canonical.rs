@@ -8,32 +8,32 @@ use serde_json::{Value, json};
 use crate::{Item, Known};
 
 /// The canonical form of a key. Two keys of a table have the same id if they identify the same item.
-pub(crate) type KeyId = Vec<String>;
+pub type KeyId = Vec<String>;
 
-pub(crate) fn key_id(key: &Item) -> KeyId {
+pub fn key_id(key: &Item) -> KeyId {
     key.values().map(canonical).collect()
 }
 
-pub(crate) fn is_same_item(one: &Item, other: &Item) -> bool {
+pub fn is_same_item(one: &Item, other: &Item) -> bool {
     let values = one.values().map(canonical);
     one.keys().eq(other.keys()) && values.eq(other.values().map(canonical))
 }
 
 /// Splits a value in DynamoDB JSON into its type name, such as `SS`, and its content.
-pub(crate) fn type_and_content(value: &Value) -> Option<(&str, &Value)> {
+pub fn type_and_content(value: &Value) -> Option<(&str, &Value)> {
     let (name, content) = value.as_object()?.iter().next()?;
     Some((name, content))
 }
 
 /// The number in a value of the type `N`. `None` for another type, or if its text is a variable of the program, such as
 /// `${expiry0}`.
-pub(crate) fn number(value: &Value) -> Option<Number> {
+pub fn number(value: &Value) -> Option<Number> {
     value.get("N")?.as_str()?.parse().ok()
 }
 
 /// A text that is the same for all equal values. For example, `{"NS": ["2", "1.50"]}` and `{"NS": ["1.5", "2"]}` have
 /// the same one.
-pub(crate) fn canonical(value: &Value) -> String {
+pub fn canonical(value: &Value) -> String {
     match type_and_content(value) {
         Some(("L", Value::Array(elements))) => {
             let elements: Vec<String> = elements.iter().map(canonical).collect();

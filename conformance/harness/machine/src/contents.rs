@@ -11,23 +11,23 @@ use serde_json::{Value, json};
 use crate::Item;
 
 /// What one key may hold, with `None` for no item.
-pub(crate) type PossibleItems = Vec<Option<Rc<Item>>>;
+pub type PossibleItems = Vec<Option<Rc<Item>>>;
 
 /// A key, with what it may hold.
 #[derive(Clone)]
-pub(crate) struct KeyEntry {
+pub struct KeyEntry {
     pub key: Rc<Item>,
     pub candidates: PossibleItems,
 }
 
 /// An entry for every key that a table has ever had.
 #[derive(Clone, Default)]
-pub(crate) struct TableContents {
+pub struct TableContents {
     pub entries: Vec<KeyEntry>,
 }
 
 /// What a read has to return.
-pub(crate) enum ExpectedRead {
+pub enum ExpectedRead {
     Exactly(Vec<Value>),
     Partly {
         /// Parts of items. Each is in some item of the result.

@@ -15,20 +15,20 @@ use crate::step::{merged, without_nulls};
 use crate::{Item, Known};
 
 /// The names that programs give to their indexes.
-pub(crate) const GLOBAL_INDEX: &str = "index";
-pub(crate) const SECOND_GLOBAL_INDEX: &str = "index2";
-pub(crate) const GLOBAL_INDEXES: [&str; 2] = [GLOBAL_INDEX, SECOND_GLOBAL_INDEX];
-pub(crate) const LOCAL_INDEX: &str = "local";
+pub const GLOBAL_INDEX: &str = "index";
+pub const SECOND_GLOBAL_INDEX: &str = "index2";
+pub const GLOBAL_INDEXES: [&str; 2] = [GLOBAL_INDEX, SECOND_GLOBAL_INDEX];
+pub const LOCAL_INDEX: &str = "local";
 
 /// The read capacity of a table: enough for every program, and within the quota of an account for all its tables.
-pub(crate) const CAPACITY_UNITS: u64 = 100;
+pub const CAPACITY_UNITS: u64 = 100;
 /// The read capacity of an index. All capacities in a request differ, so that a service that mixes them up is caught.
 const INDEX_UNITS: u64 = 180;
 /// By how much a write capacity exceeds its read capacity.
 const EXTRA_WRITE_UNITS: u64 = 40;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Definition {
+pub struct Definition {
     /// The partition key, and the sort key if there is one.
     pub keys: Vec<Attribute>,
     pub indexes: Vec<IndexDefinition>,
@@ -37,7 +37,7 @@ pub(crate) struct Definition {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct IndexDefinition {
+pub struct IndexDefinition {
     pub name: &'static str,
     pub keys: Vec<Attribute>,
     pub projection: Projection,
@@ -51,7 +51,7 @@ pub(crate) struct IndexDefinition {
 
 /// What an index holds of an item beside the keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Projection {
+pub enum Projection {
     All,
     KeysOnly,
     Include(&'static [&'static str]),
@@ -288,7 +288,7 @@ impl Definition {
     }
 }
 
-pub(crate) fn attribute_definitions(attributes: impl IntoIterator<Item = Attribute>) -> Value {
+pub fn attribute_definitions(attributes: impl IntoIterator<Item = Attribute>) -> Value {
     attributes.into_iter().map(|it| json!({ "AttributeName": it.name, "AttributeType": it.kind.name() })).collect()
 }
 

@@ -63,7 +63,7 @@ pub enum Feature {
 }
 
 /// One line of [`FEATURES`].
-pub(crate) struct FeatureRow {
+pub struct FeatureRow {
     pub feature: Feature,
     /// Its name in reports.
     name: &'static str,
@@ -78,7 +78,7 @@ const fn row(feature: Feature, name: &'static str, sparse_percent: u64) -> Featu
 /// The features that apply on any clock. Each is listed after the features that it depends on.
 /// The columns are the feature, its name in reports, and [`FeatureRow::sparse_percent`].
 #[rustfmt::skip]
-pub(crate) const FEATURES: [FeatureRow; 33] = [
+pub const FEATURES: [FeatureRow; 33] = [
     row(Feature::Backups,            "backups",                                  90),
     row(Feature::PointInTime,        "point-in-time recovery",                   90),
     row(Feature::Imports,            "imports",                                  75),
@@ -116,11 +116,11 @@ pub(crate) const FEATURES: [FeatureRow; 33] = [
 
 impl Feature {
     /// The features that matter only on a real clock, because they save waits.
-    pub(crate) const OF_REAL_CLOCK: [Self; 2] = [Self::NoLag, Self::RecentRestores];
+    pub const OF_REAL_CLOCK: [Self; 2] = [Self::NoLag, Self::RecentRestores];
 
     /// The parts of [`Self::DeletionProtection`], which ordinary programs use one by one. A service that lacks one may
     /// lose items because of another.
-    pub(crate) const OF_SETTINGS: [Self; 3] = [Self::InitialSettings, Self::Tags, Self::ProtectedTables];
+    pub const OF_SETTINGS: [Self; 3] = [Self::InitialSettings, Self::Tags, Self::ProtectedTables];
 
     /// The features of programs on a movable clock, each after those that it needs.
     pub fn all() -> impl Iterator<Item = Self> {

@@ -7,7 +7,7 @@
 //! DynamoDB. `reached` finds the goals of a program in its steps.
 
 mod evidence;
-pub(crate) mod fields;
+pub mod fields;
 mod operations;
 mod reached;
 
@@ -17,7 +17,7 @@ use std::fmt;
 use lookback_case_format::case::fault::Fault;
 use serde_json::json;
 
-pub(crate) use evidence::StepsWithOrigins;
+pub use evidence::StepsWithOrigins;
 
 use crate::refusal::{Obstacle, REFUSALS};
 use crate::step::call;
@@ -60,7 +60,7 @@ impl PageChange {
     const ALL: [Self; 2] = [Self::Creation, Self::DeletionOfCursor];
 
     /// The subject of the step that reads the later pages.
-    pub(crate) fn subject(self) -> &'static str {
+    pub fn subject(self) -> &'static str {
         match self {
             Self::Creation => "page after a new entry",
             Self::DeletionOfCursor => "page after the deletion of its cursor",
@@ -99,7 +99,7 @@ pub enum GoalGroup {
 impl GoalGroup {
     /// The groups of these faults. A fault that stops the service has two, because it can come after a request or
     /// during one.
-    pub(crate) fn of_faults(faults: &[Fault]) -> Vec<Self> {
+    pub fn of_faults(faults: &[Fault]) -> Vec<Self> {
         let mut groups = Vec::new();
         for &fault in faults {
             if fault.shutdown().is_some() {
@@ -110,12 +110,12 @@ impl GoalGroup {
         groups
     }
 
-    pub(crate) fn has_fault(self) -> bool {
+    pub fn has_fault(self) -> bool {
         matches!(self, Self::During(_) | Self::After(_))
     }
 
     /// Its goals on a service that has every feature.
-    pub(crate) fn goals(self) -> Vec<Goal> {
+    pub fn goals(self) -> Vec<Goal> {
         match self {
             Self::During(fault) => operations::changes()
                 .filter(|&operation| can_hit(fault, operation))
@@ -182,7 +182,7 @@ impl Goal {
     }
 
     /// A [`Self::Order`] for each operation that can make an index.
-    pub(crate) fn orders() -> Vec<Self> {
+    pub fn orders() -> Vec<Self> {
         let mut goals = Vec::new();
         for operation in operations::all() {
             let creates_table = operation.creates_table();
@@ -228,7 +228,7 @@ impl Goal {
     }
 
     /// Whether its fault stops the service, which is then started again.
-    pub(crate) fn has_restart(&self) -> bool {
+    pub fn has_restart(&self) -> bool {
         match self.group() {
             GoalGroup::During(fault) | GoalGroup::After(fault) => fault.shutdown().is_some(),
             GoalGroup::Refusals | GoalGroup::Requests => false,
@@ -249,24 +249,24 @@ impl Goal {
         }
     }
 
-    pub(crate) fn is_field_of(&self, operation: Api) -> bool {
+    pub fn is_field_of(&self, operation: Api) -> bool {
         matches!(self, Self::Field(own, _) if *own == operation)
     }
 
     /// Whether it is a pair of faults: a response is lost, the service restarts, and the client then sends the same
     /// token again.
-    pub(crate) fn is_retry_after_restart(&self) -> bool {
+    pub fn is_retry_after_restart(&self) -> bool {
         matches!(*self, Self::Kept(_, operation, path) if fields::KEPT_TOKENS.contains(&(operation, path)))
     }
 
     /// Whether the program must not wait after this goal. After a disconnect, the original TransactWriteItems request
     /// may still arrive. A wait could outlast its idempotency token, and the service would then apply it twice.
-    pub(crate) fn must_be_last(&self) -> bool {
+    pub fn must_be_last(&self) -> bool {
         *self == Self::During(Fault::Disconnect, Api::TransactWriteItems)
     }
 
     /// The features without which no program reaches it.
-    pub(crate) fn needs(&self) -> Vec<Feature> {
+    pub fn needs(&self) -> Vec<Feature> {
         // Unlike the other goals of a Query, these read no index, and so do without the feature of their operation.
         if matches!(self, Self::BetweenPages(Api::Query, _)) {
             return Vec::new();

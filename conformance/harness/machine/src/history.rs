@@ -15,7 +15,7 @@ use crate::canonical::{KeyId, key_id};
 use crate::contents::{KeyEntry, PossibleItems, TableContents};
 
 #[derive(Clone, Default)]
-pub(crate) struct TableHistory {
+pub struct TableHistory {
     timelines: BTreeMap<KeyId, KeyTimeline>,
 }
 
@@ -35,13 +35,13 @@ struct Version {
 
 /// The times from `from_s` to `to_s`, both included. A read sees each item as it was at one of them.
 #[derive(Clone, Copy)]
-pub(crate) struct ReadInterval {
+pub struct ReadInterval {
     pub from_s: i64,
     pub to_s: i64,
 }
 
 /// An item that was written in a period, as it was at the start and at the end.
-pub(crate) struct PeriodRecord {
+pub struct PeriodRecord {
     pub key: Rc<Item>,
     pub old: Option<Rc<Item>>,
     pub new: Option<Rc<Item>>,

@@ -18,7 +18,7 @@ use crate::Api;
 /// polling.
 const JOB_TOKEN_WAITS_S_MAX: f64 = 3600.0;
 
-pub(crate) fn remove_harmful_disconnects(mut steps: &mut [Action]) {
+pub fn remove_harmful_disconnects(mut steps: &mut [Action]) {
     while let [step, later_steps @ ..] = steps {
         if let Action::Call(call) = step
             && call.fault == Some(Fault::Disconnect)

@@ -1,5 +1,5 @@
 //! The state machine of recovery. It turns a list of operations, such as "take a backup", into a program whose steps
-//! know what the service has to return. The list is either fixed or drawn at random.
+//! know what the service has to return. `lookback-generator` makes those lists.
 //!
 //! | modules | what they have |
 //! | --- | --- |
@@ -10,9 +10,8 @@
 //! | `apply`, `step` | the steps of an allowed operation, and its effect on the state |
 //! | `refusal` | the request of an allowed operation, with one precondition broken |
 //! | `invariant`, `describe` | whatever should be recoverable is recovered and compared, and the service is asked to describe it |
-//! | `fixed`, `probes`, `sample` | the fixed lists: those for the catalogue, and one for each [`Feature`] |
-//! | `draw`, `random` | the random lists |
-//! | `rates` | programs of another kind, which stay within the documented rates and quotas in drawn patterns |
+//! | `probes`, `sample` | a short fixed list for each [`Feature`], which tests whether a service offers it |
+//! | `random` | helpers for seeded choices |
 //! | `goal` | what a run should try at least once, at which some random lists aim |
 //! | `script`, `late_copies` | the result: the runner's own program, and what each of its steps checks |
 //!
@@ -28,60 +27,50 @@
 //! `proptest-state-machine` does not fit: it applies and shrinks one transition at a time against a synchronous system,
 //! whereas a whole case has to exist before it is sent to two builds, and shrinking works on the calls of any case.
 //!
-//! `explore` is the main caller, and `docs/architecture.md` defines the words of the harness. Two more belong to this
-//! crate: to *draw* a program is to generate it at random, and an *instant* is a time that a program saves, in order to
-//! restore or export it later.
+//! An *instant* is a time that a program saves, in order to restore or export it later.
 
-mod apply;
-mod attribute;
-mod canonical;
-mod contents;
-mod definition;
+pub mod apply;
+pub mod attribute;
+pub mod canonical;
+pub mod contents;
+pub mod definition;
 mod describe;
-mod draw;
-mod feature;
-mod fixed;
-mod goal;
-mod history;
+pub mod feature;
+pub mod goal;
+pub mod history;
 mod invariant;
-mod late_copies;
-mod machine;
-mod object;
-mod operation;
-mod options;
+pub mod late_copies;
+pub mod machine;
+pub mod object;
+pub mod operation;
+pub mod options;
 mod precondition;
 mod probes;
-mod random;
-mod rates;
-mod refusal;
-mod sample;
+pub mod random;
+pub mod refusal;
+pub mod sample;
 mod script;
-mod selection;
-mod state;
-mod step;
-#[cfg(test)]
-mod tests;
-mod time;
-mod write;
+pub mod selection;
+pub mod state;
+pub mod step;
+pub mod time;
+pub mod write;
 
-use lookback_findings::finding::RecoveryPath as Path;
+pub use lookback_findings::finding::RecoveryPath as Path;
 // An `Api` is one request, such as PutItem. An `Operation` of the machine may take many steps.
-use lookback_client::Operation as Api;
+pub use lookback_client::Operation as Api;
 
-pub use draw::{OrdinaryPlan, ProgramPlan};
 pub use feature::Feature;
-pub use fixed::fixed_scripts;
 pub use goal::{Goal, GoalGroup, PageChange};
-use machine::Machine;
+pub use machine::Machine;
 pub use probes::QUICK_PROBE_S;
-pub use rates::{RateKind, rate_program};
 pub use script::{Origin, Script};
 
 /// An item or a key in DynamoDB JSON. Its strings may refer to the variables of the case.
-type Item = serde_json::Map<String, serde_json::Value>;
+pub type Item = serde_json::Map<String, serde_json::Value>;
 
 /// Unwraps what a precondition or an invariant has shown to exist.
-trait Known<T> {
+pub trait Known<T> {
     /// Returns the value. If there is none, panics with a message that names `what`.
     fn known(self, what: &str) -> T;
 }

@@ -22,7 +22,7 @@ const ARN_INTERVAL: usize = 5;
 
 /// What a program is written for.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Purpose {
+pub enum Purpose {
     /// A fixed scenario of the catalogue. It reads back only what it is meant to test.
     Fixed,
     /// A short test of whether a service offers a feature. If the service rejects a setting, the result is
@@ -36,7 +36,7 @@ pub(crate) enum Purpose {
 }
 
 #[derive(Clone)]
-pub(crate) struct Machine {
+pub struct Machine {
     purpose: Purpose,
     /// What a correct service holds after the steps so far.
     pub state: MachineState,

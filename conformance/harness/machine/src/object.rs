@@ -19,7 +19,7 @@ use crate::step::{BUCKET, without_nulls};
 const SNIFFED_BYTE_COUNT: usize = 4;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum ImportFormat {
+pub enum ImportFormat {
     Json,
     Ion,
     Csv,
@@ -38,7 +38,7 @@ impl ImportFormat {
 
 /// What an ImportTable has to be told in order to read its objects.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct ImportEncoding {
+pub struct ImportEncoding {
     pub format: ImportFormat,
     pub compression: Option<Compress>,
     /// For CSV. `None` leaves it to the default, a comma.
@@ -74,7 +74,7 @@ impl ImportEncoding {
 
 /// Variations in how a file is written that an import must handle without being told.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct FileLayout {
+pub struct FileLayout {
     pub reverses_columns: bool,
     pub ends_rows_with_crlf: bool,
     pub omits_last_line_feed: bool,
@@ -86,7 +86,7 @@ pub(crate) struct FileLayout {
 }
 
 #[derive(Clone, Debug)]
-pub(crate) struct Object {
+pub struct Object {
     pub key: String,
     pub encoding: ImportEncoding,
     /// For CSV, their attributes are strings and numbers.

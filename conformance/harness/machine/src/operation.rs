@@ -18,12 +18,12 @@ use crate::state::expiry::Spelling;
 use crate::write::{ItemAction, ItemWrite};
 
 /// The end of a table's name, after the prefix of the case.
-pub(crate) type Name = &'static str;
+pub type Name = &'static str;
 /// Backups, instants and exports are each numbered from 0, in the order of their creation. Tokens are numbered from 1.
-pub(crate) type Number = usize;
+pub type Number = usize;
 
 #[derive(Clone, Debug)]
-pub(crate) enum Operation {
+pub enum Operation {
     CreateTable {
         name: Name,
         definition: Definition,
@@ -202,7 +202,7 @@ impl Operation {
 }
 
 #[derive(Clone, Debug)]
-pub(crate) enum Setting {
+pub enum Setting {
     /// Turns point-in-time recovery on, or changes its period.
     Recovery {
         period_days: Option<i64>,
@@ -229,7 +229,7 @@ pub(crate) enum Setting {
 
 /// What other clients send beside a request.
 #[derive(Clone, Debug)]
-pub(crate) struct Writers {
+pub struct Writers {
     pub writes: Vec<ItemWrite>,
     /// Whether each write has its own client. Otherwise one client spreads them over the first half second of the
     /// request.
@@ -238,7 +238,7 @@ pub(crate) struct Writers {
 
 /// What a restore brings back.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum RestoreSource {
+pub enum RestoreSource {
     Backup(Number),
     Instant {
         table: Name,
@@ -250,14 +250,14 @@ pub(crate) enum RestoreSource {
 
 /// The EarliestRestorableDateTime or the LatestRestorableDateTime of a table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum WindowEnd {
+pub enum WindowEnd {
     Earliest,
     Latest,
 }
 
 /// A way to learn whether a backup exists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Lookup {
+pub enum Lookup {
     Describe,
     /// A listing of the backups of its type, which also has to be right about the others.
     List {
@@ -269,7 +269,7 @@ pub(crate) enum Lookup {
 
 /// How a restored copy differs from its source.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Overrides {
+pub struct Overrides {
     /// The names of the global indexes that the copy keeps. `None` leaves the field out, which keeps all.
     pub global: Option<Vec<&'static str>>,
     /// The same for local indexes.
@@ -289,7 +289,7 @@ impl Overrides {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Export {
+pub struct Export {
     pub table: Name,
     pub scope: ExportScope,
     pub prefix: Option<&'static str>,
@@ -322,7 +322,7 @@ impl Export {
 
 /// What an export holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum ExportScope {
+pub enum ExportScope {
     /// All items, at the time of the request.
     Present,
     /// All items, at an earlier instant.
@@ -332,7 +332,7 @@ pub(crate) enum ExportScope {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct IncrementalPeriod {
+pub struct IncrementalPeriod {
     pub from: Number,
     pub to: Number,
     pub has_old_images: bool,
@@ -359,7 +359,7 @@ impl ExportScope {
 }
 
 #[derive(Clone, Debug)]
-pub(crate) struct Import {
+pub struct Import {
     pub files: ImportFiles,
     pub definition: Definition,
     /// Without a name, the new table is only compared, and no later operation uses it.
@@ -376,14 +376,14 @@ impl Import {
 
 /// What an import reads.
 #[derive(Clone, Debug)]
-pub(crate) enum ImportFiles {
+pub enum ImportFiles {
     Uploaded(Location),
     OfExport(Number),
 }
 
 /// Objects in the bucket, and how to read them.
 #[derive(Clone, Debug)]
-pub(crate) struct Location {
+pub struct Location {
     /// Empty for the whole bucket.
     pub prefix: String,
     pub encoding: ImportEncoding,
@@ -396,7 +396,7 @@ impl ImportFiles {
 }
 
 #[derive(Clone, Debug)]
-pub(crate) struct RestartOperation {
+pub struct RestartOperation {
     pub fault: Fault,
     /// Whether all descriptions have to stay the same, for which they first get time to settle.
     pub compares_descriptions: bool,
@@ -405,7 +405,7 @@ pub(crate) struct RestartOperation {
 
 /// Writes that go on until the service stops.
 #[derive(Clone, Debug)]
-pub(crate) struct RestartLoad {
+pub struct RestartLoad {
     /// The constructor of a variant of [`Load`]. It is given the name of the table to write to.
     pub writes_to: fn(String) -> Load,
     /// The table that is created for them.

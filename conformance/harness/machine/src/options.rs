@@ -17,7 +17,7 @@ const REQUEST_UNITS_MAX: u64 = 40_000;
 
 /// Each request uses those options that it has a field for.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct RequestOptions {
+pub struct RequestOptions {
     pub defaults: Defaults,
     pub encryption: Option<Encryption>,
     pub names_bucket_owner: bool,
@@ -29,7 +29,7 @@ pub(crate) struct RequestOptions {
 
 /// Which of the fields that have a default a request sends anyway.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum Defaults {
+pub enum Defaults {
     /// It sends those that most clients send, such as the BillingMode `PROVISIONED`.
     #[default]
     Usual,
@@ -41,7 +41,7 @@ pub(crate) enum Defaults {
 
 /// The key that encrypts a table or the files of an export. Every account has these.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Encryption {
+pub enum Encryption {
     /// The request asks for what it would get anyway.
     Default,
     /// The KMS key that AWS manages.
@@ -115,7 +115,7 @@ impl Encryption {
 }
 
 /// An OnDemandThroughput. The numbers for different `offset`s below 1,000 are all different.
-pub(crate) fn maxima(offset: u64) -> Value {
+pub fn maxima(offset: u64) -> Value {
     let units = REQUEST_UNITS_MAX - offset;
     json!({ "MaxReadRequestUnits": units, "MaxWriteRequestUnits": units - WRITE_UNITS_GAP })
 }

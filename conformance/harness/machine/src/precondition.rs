@@ -14,7 +14,7 @@ use crate::time::{BAND_S, INSTANT_S, JOB_S_MAX, TIME_TO_LIVE_CHANGE_S};
 /// often.
 const LIMITED_CHANGES_MAX: usize = 2;
 
-pub(crate) fn allows(state: &MachineState, operation: &Operation) -> bool {
+pub fn allows(state: &MachineState, operation: &Operation) -> bool {
     match operation {
         Operation::CreateTable { name, .. } => !state.has_table(name),
         Operation::DeleteTable(name) => allows_deletion(state, name),

@@ -6,7 +6,7 @@ use lookback_traffic::rng::SeededRng;
 
 use crate::Known;
 
-pub(crate) trait Random {
+pub trait Random {
     /// One entry of a list that is not empty. An entry that is listed twice is twice as likely.
     fn one_of<T: Clone>(&mut self, list: &[T]) -> T;
 

@@ -17,7 +17,7 @@ use lookback_client::Input;
 use lookback_client::tokens::token_field;
 pub use obstacle::Obstacle;
 use serde_json::Value;
-pub(crate) use table::{REFUSALS, Refusal};
+pub use table::{REFUSALS, Refusal};
 
 use crate::operation::{Name, Operation};
 use crate::step::{call, call_on_table, define, error, no_such_table, status, variable};
@@ -27,7 +27,7 @@ use crate::{Api, Machine};
 /// The wish to send an invalid variant of the next request of `operation`. The state of `table` has been prepared for
 /// the obstacle.
 #[derive(Clone, Copy)]
-pub(crate) struct PlannedRefusal {
+pub struct PlannedRefusal {
     pub table: Name,
     pub operation: Api,
     pub obstacle: Obstacle,

@@ -12,38 +12,38 @@ use crate::time::BAND_S;
 use crate::write::ItemAction;
 use crate::{Item, Path};
 
-pub(crate) const TABLE: Name = "t";
-pub(crate) const KEYS: [Attribute; 2] = [Attribute::new("pk", Scalar::S), Attribute::new("sk", Scalar::N)];
+pub const TABLE: Name = "t";
+pub const KEYS: [Attribute; 2] = [Attribute::new("pk", Scalar::S), Attribute::new("sk", Scalar::N)];
 
-pub(crate) fn create_table() -> Operation {
+pub fn create_table() -> Operation {
     Operation::create_table(TABLE, Definition::of(&KEYS))
 }
 
 /// The key with this text as its partition key. The sort key is always 1.
-pub(crate) fn key(name: &str) -> Item {
+pub fn key(name: &str) -> Item {
     let parts = [("pk", Scalar::S.value(name)), ("sk", Scalar::N.value("1"))];
     with_attributes(&Item::new(), parts)
 }
 
 /// The item with the [`key`] of this name, and a text in its attribute `g`.
-pub(crate) fn item(name: &str, text: &str) -> Item {
+pub fn item(name: &str, text: &str) -> Item {
     with_attributes(&key(name), [("g", Scalar::S.value(text))])
 }
 
 /// Gives an item a time to live: the time that the program's first [`Operation::DefineExpiry`] has saved.
-pub(crate) fn with_expiry(item: &Item) -> Item {
+pub fn with_expiry(item: &Item) -> Item {
     let first_expiry = 0;
     let time = Scalar::N.value(&Spelling::WHOLE.text(first_expiry));
     with_attributes(item, [(EXPIRES, time)])
 }
 
-pub(crate) fn put(item: Item) -> Operation {
+pub fn put(item: Item) -> Operation {
     Operation::single_write(TABLE, ItemAction::Put(item))
 }
 
 /// Creates the table, performs `writes`, and captures the result for `path`: by a backup, by deleting the table, or by
 /// saving a point in time. A later check of the invariant recovers it.
-pub(crate) fn write_and_capture(path: Path, writes: impl IntoIterator<Item = Operation>) -> Vec<Operation> {
+pub fn write_and_capture(path: Path, writes: impl IntoIterator<Item = Operation>) -> Vec<Operation> {
     let mut operations = vec![create_table()];
     if path != Path::Backup {
         operations.push(Operation::enable_recovery(TABLE));
@@ -63,12 +63,12 @@ pub(crate) fn write_and_capture(path: Path, writes: impl IntoIterator<Item = Ope
 }
 
 /// An object with these items, in a folder that is named after its format.
-pub(crate) fn object(encoding: &ImportEncoding, items: Vec<Item>) -> Object {
+pub fn object(encoding: &ImportEncoding, items: Vec<Item>) -> Object {
     Object::new(format!("{}a", folder(encoding)), encoding, items)
 }
 
 /// Uploads an [`object`], imports its folder, and compares the new table.
-pub(crate) fn import(object: Object, options: RequestOptions) -> Vec<Operation> {
+pub fn import(object: Object, options: RequestOptions) -> Vec<Operation> {
     let files = ImportFiles::under(folder(&object.encoding), object.encoding.clone());
     let import = Import { options, ..Import::plain(files, Definition::of(&KEYS)) };
     vec![Upload(object), Operation::Import(import), Await]

@@ -23,7 +23,7 @@ const NAMES: &str = "ExpressionAttributeNames";
 const VALUES: &str = "ExpressionAttributeValues";
 
 /// The fields of a request that select items or attributes.
-pub(crate) const EXPRESSION_FIELDS: [&str; 3] = ["KeyConditionExpression", "FilterExpression", "ProjectionExpression"];
+pub const EXPRESSION_FIELDS: [&str; 3] = ["KeyConditionExpression", "FilterExpression", "ProjectionExpression"];
 
 /// The stream of a filter's seed from which its expressions are drawn.
 const FILTER_STREAM: u64 = 0;
@@ -32,14 +32,14 @@ const SELECTED_PARTITION: u64 = 1;
 
 /// Which expressions a read has, beside its key condition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Expressions {
+pub struct Expressions {
     pub has_filter: bool,
     pub has_projection: bool,
 }
 
 /// The FilterSpecification of an export (EXPORT-FULL-023). It has at least one expression.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct ExportFilter {
+pub struct ExportFilter {
     pub expressions: Expressions,
     /// Whether it selects one partition, which many keys of a program share.
     pub has_key_condition: bool,
@@ -65,7 +65,7 @@ impl ExportFilter {
 
 /// The expressions of a Query, a Scan or a filtered export.
 #[derive(Clone)]
-pub(crate) struct ReadExpressions {
+pub struct ReadExpressions {
     /// The fields of the request.
     pub input: Value,
     /// What its key condition selects, if it has one.
@@ -265,7 +265,7 @@ impl Parsed<'_> {
 }
 
 /// A value as a service gets it, with templates such as `${repeat:…}` expanded. `None` if it depends on a response.
-pub(crate) fn resolved(value: &Value) -> Option<AttributeValue> {
+pub fn resolved(value: &Value) -> Option<AttributeValue> {
     // Without bindings, the expansion fails for any variable that a response would set.
     let expanded = Bindings::new().value(value).ok()?;
     // The protocol's parser reads whole items, so wrap the value in one.

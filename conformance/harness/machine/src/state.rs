@@ -7,16 +7,17 @@
 //! - An *instant* is a time that the program saves, in order to restore or export it later.
 //! - The *lag* is how far the latest restorable time is behind the present.
 
-pub(crate) mod backups;
-pub(crate) mod expiry;
-pub(crate) mod exports;
-pub(crate) mod imports;
-pub(crate) mod jobs;
-pub(crate) mod listings;
-pub(crate) mod tables;
-pub(crate) mod tokens;
-pub(crate) mod window;
-pub(crate) mod writes;
+pub mod backups;
+pub mod expiry;
+pub mod exports;
+pub mod imports;
+pub mod jobs;
+pub mod listings;
+mod random_options;
+pub mod tables;
+pub mod tokens;
+pub mod window;
+pub mod writes;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,7 +33,7 @@ use crate::operation::{Name, Number};
 use crate::time::{LAG_WAIT_S, NO_LAG_WAIT_S, Time};
 
 #[derive(Clone, Default)]
-pub(crate) struct MachineState {
+pub struct MachineState {
     /// The optional features of the service that operations may use.
     pub features: BTreeSet<Feature>,
     pub now: Time,

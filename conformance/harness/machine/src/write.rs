@@ -6,28 +6,28 @@ mod request;
 
 use std::collections::BTreeMap;
 
-pub(crate) use edit::AttributeEdit;
+pub use edit::AttributeEdit;
 
 use crate::Item;
 use crate::operation::Name;
 
 /// The attribute that makes an item large. No update is possible on such an item, which may be at the limit of its
 /// size.
-pub(crate) const LARGE: &str = "value";
+pub const LARGE: &str = "value";
 /// The attribute that most conditions test. No item has it, so the outcome of a condition does not depend on whether
 /// the service has corrupted the item.
-pub(crate) const ABSENT: &str = "absent";
+pub const ABSENT: &str = "absent";
 /// An attribute that updates name by a placeholder, although it needs none.
-pub(crate) const ALIASED: &str = "c";
+pub const ALIASED: &str = "c";
 /// The attribute to which concurrent writers of one item give different values, so that a read shows which one won.
-pub(crate) const RACED: &str = "v";
+pub const RACED: &str = "v";
 
 /// The most changes that a BatchWriteItem may have (ITEM-016).
-pub(crate) const BATCH_SIZE_MAX: usize = 25;
+pub const BATCH_SIZE_MAX: usize = 25;
 
 /// One request that writes items.
 #[derive(Clone, Debug)]
-pub(crate) struct ItemWrite {
+pub struct ItemWrite {
     pub route: Route,
     pub changes: Vec<ItemChange>,
     /// Whether it names its tables by their ARNs.
@@ -39,7 +39,7 @@ pub(crate) struct ItemWrite {
 
 /// The kind of request that carries a write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Route {
+pub enum Route {
     /// PutItem, UpdateItem or DeleteItem.
     Single,
     Batch,
@@ -66,7 +66,7 @@ impl Route {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum WriteCondition {
+pub enum WriteCondition {
     Holds,
     Fails,
     /// It asks whether the key `pk` exists, so a service needs more than the request to decide it.
@@ -78,14 +78,14 @@ pub(crate) enum WriteCondition {
 
 /// What a request does to one item of one table.
 #[derive(Clone, Debug)]
-pub(crate) struct ItemChange {
+pub struct ItemChange {
     pub table: Name,
     pub action: ItemAction,
 }
 
 /// The action on one item. `Put` holds the whole item, and the other variants hold its key.
 #[derive(Clone, Debug)]
-pub(crate) enum ItemAction {
+pub enum ItemAction {
     Put(Item),
     Update {
         key: Item,
@@ -97,7 +97,7 @@ pub(crate) enum ItemAction {
 }
 
 /// The error for an action whose result cannot be predicted: a service may reject it, or services differ in its result.
-pub(crate) struct Unpredictable;
+pub struct Unpredictable;
 
 impl ItemWrite {
     pub fn new(route: Route, table: Name, actions: impl IntoIterator<Item = ItemAction>) -> Self {

@@ -13,12 +13,13 @@ use lookback_client::Operation::{CreateTable, DeleteItem, PutItem};
 use lookback_findings::finding::{Got, Harm, Insight};
 use serde_json::{Value, json};
 
-use crate::json::{Json, Strings};
 use crate::reproduction::Reproduction;
-use crate::sequence::Sequence;
-use crate::step::{Action, Step};
-use crate::symptom::{FailureSymptom, JobFailure, TrackedFailure};
-use crate::{Trigger, edit, literal};
+use crate::{Trigger, edit};
+use lookback_sequence::json::{Json, Strings};
+use lookback_sequence::literal;
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::{Action, Step};
+use lookback_sequence::symptom::{FailureSymptom, JobFailure, TrackedFailure};
 
 /// Equal for cases that probably fail for the same reason.
 #[derive(Clone, Debug, PartialEq, Eq)]

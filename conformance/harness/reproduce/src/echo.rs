@@ -15,9 +15,9 @@ use lookback_client::Operation::{
 };
 use serde_json::{Value, json};
 
-use crate::json::Json;
 use crate::oracle;
-use crate::sequence::Sequence;
+use lookback_sequence::json::Json;
+use lookback_sequence::sequence::Sequence;
 
 /// The field of a restore's response that describes the new table.
 const TABLE_DESCRIPTION: &str = "TableDescription";

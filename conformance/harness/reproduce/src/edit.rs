@@ -13,7 +13,6 @@ mod expiry;
 mod expressions;
 mod faults;
 mod guesses;
-mod items;
 mod keys;
 mod names;
 mod options;
@@ -30,14 +29,14 @@ use std::collections::BTreeSet;
 use lookback_client::Operation::ImportTable;
 use serde_json::Value;
 
-use crate::json::{Json, children};
-use crate::sequence::Sequence;
-use crate::step::{Action, Step};
 use crate::tidy::tidied;
+use lookback_sequence::json::{Json, children};
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::{Action, Step};
 
-pub use faults::{feeds_interrupted_job, without_faults};
+pub use faults::without_faults;
 pub use guesses::guesses;
-pub use items::{Item, sent_attributes, sent_items};
+pub use lookback_sequence::items::{sent_attributes, sent_items};
 pub use statements::as_transaction;
 pub use values::{is_plain, plain_values_like};
 

@@ -18,12 +18,12 @@ use lookback_client::Operation;
 use lookback_findings::finding::{Assertion, FROM_MODEL, VariableSource};
 use serde_json::{Value, json};
 
-use crate::json::{Json, map_strings, substituted, template};
-use crate::literal;
-use crate::sequence::Sequence;
 use crate::start::{FinalCheck, poll_of};
-use crate::step::{self, Action, FieldCheck, Step};
-use crate::symptom::TrackedFailure;
+use lookback_sequence::json::{Json, map_strings, substituted, template};
+use lookback_sequence::literal;
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::{self, Action, FieldCheck, Step};
+use lookback_sequence::symptom::TrackedFailure;
 
 /// The position of the first step that comes from the step with index `origin` in the original case. If that has left
 /// no step in the sequence, the result is the position of the next step, and `None` only if there is none.

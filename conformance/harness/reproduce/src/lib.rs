@@ -1,6 +1,6 @@
 //! Turns a failure of the command `lookback check` or `lookback explore` into a short test.
 //!
-//! A *sequence* is a case as a flat list of steps, with its loops and generated items spelled out. Its last step is the
+//! A [*sequence*](lookback_sequence) is a case as a flat list of steps, with its loops and generated items spelled out. Its last step is the
 //! one that fails. That step is the *final check*, and the other steps are its *setup*. A *handwritten case* is one
 //! that somebody has written for one rule of DynamoDB. Shrinking keeps the calls and options that its author has
 //! chosen, because the rule might not apply without them.
@@ -15,11 +15,9 @@
 //!
 //! | module | job |
 //! | --- | --- |
-//! | `literal` | expands a case into a `sequence` of plain steps |
 //! | `start`, `field` | end the sequence with the one check that has failed, or that shows a wrong field |
 //! | `shrink` | tries simpler sequences on the service, and keeps those that still fail |
 //! | `edit`, `tidy` | make those simpler sequences |
-//! | `symptom`, `subject` | tell whether a failure is still the same one, and in the same item |
 //! | `oracle`, `margins` | compute what an edited sequence has to return, and reject it if that is not promised |
 //! | `echo`, `sequel`, `timing` | make a test strict enough for a fix, and find the waits that a test may cut short |
 //! | `title`, `promise`, `pytest` | name what is broken, and write the test |
@@ -31,8 +29,6 @@ mod echo;
 mod edit;
 mod field;
 pub mod files;
-mod json;
-mod literal;
 mod margins;
 mod oracle;
 mod promise;
@@ -40,13 +36,8 @@ mod pytest;
 pub mod replay;
 mod reproduction;
 mod sequel;
-mod sequence;
 mod shrink;
-mod source;
 mod start;
-mod step;
-mod subject;
-mod symptom;
 mod tidy;
 mod timing;
 mod title;
@@ -54,12 +45,12 @@ mod title;
 pub use {
     defect::LikelyDefect,
     field::with_check,
-    literal::spelled_out,
+    lookback_sequence::literal::spelled_out,
+    lookback_sequence::sequence::case_text,
+    lookback_sequence::symptom::TrackedFailure,
     oracle::on_model,
     pytest::test_of_whole_case,
     reproduction::{Reproduction, ShrinkEnding, TimesOfDay},
-    sequence::case_text,
     shrink::{Limits, NotReproduced, TEST_RUNS_MIN, reproduce},
-    symptom::TrackedFailure,
     title::request::Trigger,
 };

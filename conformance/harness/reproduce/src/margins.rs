@@ -16,9 +16,9 @@ use lookback_client::Operation::{
 };
 use lookback_findings::margins::{BAND_S, INSTANT_S, LAG_WAIT_S};
 
-use crate::json::{Json, has_string};
-use crate::sequence::Sequence;
-use crate::step::{Action, Step};
+use lookback_sequence::json::{Json, has_string};
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::{Action, Step};
 
 /// A margin that keeps a gap as long as it was in the original case.
 const AS_IN_ORIGINAL: f64 = f64::INFINITY;

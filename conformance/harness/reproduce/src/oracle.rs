@@ -19,9 +19,9 @@ use lookback_findings::finding::Findings;
 use lookback_reference::Choices;
 use lookback_runner::run::{CaseResult, Verdict};
 
-use crate::sequence::Sequence;
-use crate::step::{Overlap, Step};
 use crate::tidy;
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::{Overlap, Step};
 
 pub use expected::FROM_MODEL;
 

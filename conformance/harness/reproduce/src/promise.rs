@@ -13,9 +13,9 @@ use lookback_findings::finding::{Got, Tier};
 use lookback_protocol::number::Number;
 use serde_json::Value;
 
-use crate::json::{Json, any_string, children};
 use crate::reproduction::Reproduction;
-use crate::step::{self, Step};
+use lookback_sequence::json::{Json, any_string, children};
+use lookback_sequence::step::{self, Step};
 
 /// The rule by which numbers keep up to 38 significant digits.
 const LONG_NUMBERS: &str = "ITEM-007";

@@ -32,8 +32,8 @@ use lookback_case_format::corpus::{Corpus, links};
 use lookback_runner::run::relies_on_transient_status;
 
 use crate::reproduction::Reproduction;
-use crate::step::Step;
 use body::TestBody;
+use lookback_sequence::step::Step;
 
 pub use body::body;
 pub use faults::RESTART_VARIABLE;
@@ -69,7 +69,7 @@ pub fn snake_case(text: &str) -> String {
 
 /// A pytest file with every step and assertion of a case. It is used to test this module against the built-in cases.
 pub fn test_of_whole_case(case: &Case) -> Option<String> {
-    let body = body(&crate::literal::sequence(case, None)?, None);
+    let body = body(&lookback_sequence::literal::sequence(case, None)?, None);
     let paragraphs = std::slice::from_ref(&case.title);
     let runs = 1;
     Some(file(&case.id, paragraphs, &body, runs))

@@ -15,11 +15,11 @@ use lookback_protocol::error::ErrorCode;
 use lookback_reporting::story::{Story, plain};
 use serde_json::Value;
 
-use crate::json::Json;
 use crate::pytest;
-use crate::sequence::Sequence;
-use crate::step::{Action, Step};
-use crate::symptom::TrackedFailure;
+use lookback_sequence::json::Json;
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::{Action, Step};
+use lookback_sequence::symptom::TrackedFailure;
 
 /// The most lines that the test of a minimal case may have. A longer test is not written.
 const MINIMAL_LINES_MAX: usize = 100;

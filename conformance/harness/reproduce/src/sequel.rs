@@ -20,10 +20,10 @@ use lookback_findings::margins::BAND_S;
 use serde_json::{Value, json};
 
 use crate::edit;
-use crate::json::{Json, template};
 use crate::oracle::{self, OracleError};
-use crate::sequence::Sequence;
-use crate::step::{self, Action, IMPORT_STATUS, Step};
+use lookback_sequence::json::{Json, template};
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::{self, Action, IMPORT_STATUS, Step};
 
 /// Where the response that starts an export has its ARN.
 const EXPORT_ARN: &str = "/ExportDescription/ExportArn";

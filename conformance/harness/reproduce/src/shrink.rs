@@ -38,11 +38,12 @@ use lookback_runner::run::CaseResult;
 
 use crate::oracle::{self, Completed, OracleError, Rejections};
 use crate::reproduction::{Reproduction, ShrinkEnding};
-use crate::sequence::Sequence;
-use crate::symptom::TrackedFailure;
-use crate::{echo, literal, sequel, timing};
+use crate::{echo, sequel, timing};
 use chance::Rate;
 pub use chance::TEST_RUNS_MIN;
+use lookback_sequence::literal;
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::symptom::TrackedFailure;
 use service::Likeness;
 pub use service::ServiceUnderTest;
 

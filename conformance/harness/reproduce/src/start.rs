@@ -16,12 +16,12 @@ use lookback_client::Operation::{self, BatchGetItem, DescribeExport, DescribeTab
 use lookback_findings::finding::{Finding, Got, Kind, Mismatch, Place, ReadBy, StepKind, Wanted};
 use serde_json::{Value, json};
 
-use crate::json::{Json, has_string, segments};
 use crate::oracle::FROM_MODEL;
-use crate::sequence::Sequence;
-use crate::step::{self, Action, IMPORT_STATUS, Step};
-use crate::symptom::TrackedFailure;
 use crate::tidy::tidied;
+use lookback_sequence::json::{Json, has_string, segments};
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::{self, Action, IMPORT_STATUS, Step};
+use lookback_sequence::symptom::TrackedFailure;
 
 pub use narrow::without_assertions;
 

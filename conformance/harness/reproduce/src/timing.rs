@@ -16,11 +16,11 @@ mod window;
 use lookback_case_format::program::build;
 use lookback_findings::margins::PERIOD_S_MIN;
 
-use crate::json::{Json, any_string};
 use crate::oracle;
-use crate::sequence::Sequence;
 use crate::shrink::{Limits, ServiceUnderTest};
-use crate::step::{self, Step};
+use lookback_sequence::json::{Json, any_string};
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::{self, Step};
 pub use window::awaited_tables;
 use window::{RestorableLag, may_be_too_early};
 

@@ -19,6 +19,7 @@
 
 pub mod changes;
 mod criteria;
+mod failing_causes;
 mod generated;
 pub mod known;
 mod losses;
@@ -34,6 +35,7 @@ use std::path::Path;
 
 use changes::Change;
 pub use criteria::Criteria;
+pub use failing_causes::FailingCauses;
 pub use known::KnownDifferences;
 use lookback_case_format::case::Case;
 pub use lookback_case_format::case::OWN;

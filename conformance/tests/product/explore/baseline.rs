@@ -5,9 +5,9 @@ use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 
+use lookback_differential_items::ServicePair;
+use lookback_differential_items::known::{KnownCauses, Matchers};
 use lookback_explore::baseline::{Build, Builds};
-use lookback_explore::judge::items::ServicePair;
-use lookback_explore::judge::items::known::{KnownCauses, Matchers};
 use lookback_explore::judge::recovery::RecoverySummary;
 use lookback_explore::run::{Explorer, TargetFactory};
 use lookback_explore::save;

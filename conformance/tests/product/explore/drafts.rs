@@ -4,8 +4,8 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use lookback_explore::judge::items::ServicePair;
-use lookback_explore::judge::items::known::{KnownCauses, Matchers};
+use lookback_differential_items::ServicePair;
+use lookback_differential_items::known::{KnownCauses, Matchers};
 use lookback_explore::judge::recovery::RecoverySummary;
 use lookback_explore::run::{Explorer, TargetFactory};
 use lookback_explore::save::Drafts;

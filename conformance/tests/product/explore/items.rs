@@ -7,11 +7,12 @@ use lookback_case_format::case::load;
 use lookback_case_format::corpus::Source;
 use lookback_client::Operation;
 use lookback_client::Target;
+use lookback_differential_items::ServicePair;
+use lookback_differential_items::difference::DifferenceKind;
+use lookback_differential_items::known::{Classification, EvidenceClass, KnownCauses, Matchers};
+use lookback_differential_items::results::CampaignResult;
 use lookback_explore::judge::exploration::Exploration;
-use lookback_explore::judge::items::ServicePair;
-use lookback_explore::judge::items::difference::DifferenceKind;
-use lookback_explore::judge::items::known::{Classification, EvidenceClass, KnownCauses, Matchers};
-use lookback_explore::judge::items::results::CampaignResult;
+use lookback_explore::judge::exploration::Exploration;
 use lookback_explore::report::{CauseReport, ItemReport, ItemRunInfo};
 use lookback_explore::run::{Explorer, TargetFactory};
 use lookback_explore::save;
@@ -133,7 +134,7 @@ async fn the_summary_has_no_dangling_separator() {
     let known = KnownCauses::default();
     let campaign = run_campaign(&pair(model(), &known), &plan(1, true)).await;
     let info = ItemRunInfo { target: "model", against: "model", seed: 7, took_s: 1.0, command: "lookback explore" };
-    let text = ItemReport::new(info, campaign).text(&known);
+    let text = whole_run(&ItemReport::new(info, campaign)).text(&known);
     assert!(text.contains(" in 1 program,"), "{text}");
     // The line of an operation that returned no error ends after its parameters.
     assert!(text.contains(" parameters\n"), "{text}");
@@ -223,7 +224,7 @@ async fn differences_that_match_a_known_classification_are_not_reported_as_new()
     let occurrences = report.seen()[&0];
     assert!(occurrences > 0 && occurrences >= report.differences);
     let summary = "Everything is read forward (a document says the model is right)";
-    assert!(report.text(&known).contains(summary));
+    assert!(whole_run(&report).text(&known).contains(summary));
     // Classification applies to each request, so a narrower pattern splits a group of differences.
     let total_count: u64 = report.causes.iter().map(CauseReport::count).sum();
     let consistent_reads_only = KnownCauses {
@@ -271,11 +272,11 @@ async fn no_list_of_known_differences_excuses_a_service_whose_reads_return_nothi
         let mut report = explore_with_fixed_reads(status, body.clone()).await;
         for known in KnownCauses::all(&Source::find(None).unwrap()).unwrap() {
             report.judge(&Matchers::new(&known).unwrap());
-            assert_ne!(report.exit_status(), 0, "{}: {body}", known.target);
-            assert!(!report.text(&known).contains("verdict: pass"));
+            assert_ne!(whole_run(&report).exit_status(), 0, "{}: {body}", known.target);
+            assert!(!whole_run(&report).text(&known).contains("verdict: pass"));
         }
-        let reparsed: ItemReport = lookback_files::read(&report.json(), report.version).unwrap();
-        assert_eq!(reparsed.exit_status(), report.exit_status());
+        let reparsed: ItemReport = lookback_files::read(&whole_run(&report).json(), report.version).unwrap();
+        assert_eq!(whole_run(&reparsed).exit_status(), whole_run(&report).exit_status());
     }
 }
 
@@ -284,4 +285,9 @@ async fn a_repeated_pagination_cursor_is_reported_as_a_difference() {
     let report =
         explore_with_fixed_reads(200, json!({ "Items": [], "LastEvaluatedKey": { "pk": { "S": "a" } } })).await;
     assert!(report.unjudged().any(|cause_report| cause_report.found.contains("repeats a cursor")));
+}
+
+/// A run that has had only these item programs.
+fn whole_run(items: &ItemReport) -> Exploration {
+    Exploration::new(items.clone(), Default::default())
 }

@@ -6,8 +6,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use lookback_case_format::case::Case;
 use lookback_case_format::corpus::Source;
+use lookback_differential_items::ServicePair;
 use lookback_explore::judge::exploration::Exploration;
-use lookback_explore::judge::items::ServicePair;
 use lookback_explore::judge::recovery::RecoverySummary;
 use lookback_explore::report::{ItemReport, ItemRunInfo};
 use lookback_explore::run::{Explorer, TargetFactory};

@@ -6,17 +6,18 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use lookback_case_format::corpus::Source;
 use lookback_client::Target;
+use lookback_differential_items::ServicePair;
+use lookback_differential_items::known::Matchers;
 use lookback_explore::judge::exploration::Exploration;
-use lookback_explore::judge::items::ServicePair;
-use lookback_explore::judge::items::known::Matchers;
 use lookback_explore::judge::recovery::RecoverySummary;
 use lookback_explore::report::{ItemReport, ItemRunInfo};
 use lookback_explore::run::{Explorer, TargetFactory};
 use lookback_explore::save;
 use lookback_explore::search::items::explore;
-use lookback_explore::settings::{CampaignControl, FailingCauses, ItemSettings, Settings as ExploreSettings};
+use lookback_explore::settings::{CampaignControl, ItemSettings, Settings as ExploreSettings};
 use lookback_in_process::model::Model;
 use lookback_reference::{Answer, Buckets, Service, Settings};
+use lookback_stored_files::expectations::FailingCauses;
 use lookback_traffic::program::{Body, Program, ProgramStep, Programs, Reading};
 use serde_json::{Value, json};
 
@@ -87,7 +88,7 @@ async fn another_wording_is_excused_with_its_reason() {
     let reason = "The wording of a message varies by region and release.";
     let json: Value = run.json().parse().unwrap();
     assert_eq!(json["excused"][0]["reason"], reason);
-    let text = run.items.text(&Default::default());
+    let text = run.text(&Default::default());
     assert!(text.contains("in Transact") && text.contains(reason), "{text}");
 }
 

@@ -13,8 +13,8 @@ use lookback_judge::baseline::cause::DefectCause;
 use super::Builds;
 use super::build::Sample;
 use super::findings::name_of;
-use crate::judge::items::difference::DifferenceKind;
-use crate::judge::items::execute::DifferingPart;
+use lookback_differential_items::difference::DifferenceKind;
+use lookback_differential_items::execute::DifferingPart;
 
 /// The cause that `check` would give this difference of an item program, and from which its name follows. `None` for
 /// wrong data and for a missing response, which are named by their titles.

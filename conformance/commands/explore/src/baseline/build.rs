@@ -15,13 +15,13 @@ use lookback_runner::run::CaseResult;
 use lookback_traffic::program::Program as ItemProgram;
 
 use crate::draw::{Drawn, ONLY_POSITION};
-use crate::judge::items::ServicePair;
-use crate::judge::items::difference::DifferenceKind;
-use crate::judge::items::execute::{DifferingPart, ProgramResult};
 use crate::run::Explorer;
 use crate::run::recovery::Execution;
 use crate::settings::ItemSettings;
 use crate::shrink::truncate_after;
+use lookback_differential_items::ServicePair;
+use lookback_differential_items::difference::DifferenceKind;
+use lookback_differential_items::execute::{DifferingPart, ProgramResult};
 
 /// One build of a service.
 pub struct Build {

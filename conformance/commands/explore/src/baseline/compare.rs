@@ -18,10 +18,10 @@ use super::Builds;
 use super::build::{Sample, SampleResult};
 use super::findings::count_of_common_checks;
 use super::repeat::{Draw, Recipe};
-use crate::judge::items::execute::ProgramResult;
-use crate::judge::items::results::CampaignResult;
 use crate::judge::recovery::RecoverySummary;
 use crate::run::recovery::{Execution, model_failure};
+use lookback_differential_items::execute::ProgramResult;
+use lookback_differential_items::results::CampaignResult;
 
 /// A sample that has run on the change, and not yet on the baseline.
 struct HalfRun {

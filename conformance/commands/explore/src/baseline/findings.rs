@@ -17,9 +17,9 @@ use lookback_reporting::story::Event;
 use super::accept;
 use super::build::{Defect, Sample, SampleResult};
 use crate::draw::Drawn;
-use crate::judge::items::difference::DifferenceKind;
-use crate::judge::items::execute::{DifferingPart, DifferingStep};
 use crate::report::truncate;
+use lookback_differential_items::difference::DifferenceKind;
+use lookback_differential_items::execute::{DifferingPart, DifferingStep};
 
 /// A check that one run gets wrong in places where the other run does not, or the early end of a run.
 pub(super) struct Discrepancy {

@@ -22,12 +22,12 @@ use lookback_runner::run::CaseResult;
 use super::Builds;
 use super::build::{Sample, SampleResult};
 use super::findings::Discrepancy;
-use crate::judge::items::ServicePair;
 use crate::judge::recovery::FailureGroup;
 use crate::judge::services::{Service, ServiceDifference};
 use crate::save::{FailingProgram, SaveOptions, ShrinkProgress, clauses, internal_error};
 use crate::shrink::ShrunkItemProgram;
 use crate::shrink::assertion::Gaps;
+use lookback_differential_items::ServicePair;
 
 /// The least severe tier, so that defects of every severity count while shrinking. The tier of the regression would be
 /// too strict a filter, because a difference may get another tier once its item program is converted to a case.

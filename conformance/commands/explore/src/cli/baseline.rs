@@ -26,11 +26,11 @@ use super::services::OpenedService;
 use super::{ExploreCommand, Inputs};
 use crate::baseline::{Build, Builds, Saved};
 use crate::judge::exploration::Exploration;
-use crate::judge::items::ServicePair;
-use crate::judge::items::results::CampaignResult;
 use crate::judge::recovery::RecoverySummary;
 use crate::report::{ItemReport, ItemRunInfo, deciders};
 use crate::save::{ShrinkProgress, origin};
+use lookback_differential_items::ServicePair;
+use lookback_differential_items::results::CampaignResult;
 
 pub(super) struct Services {
     change: OpenedService,

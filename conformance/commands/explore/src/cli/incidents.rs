@@ -12,11 +12,11 @@ use lookback_reporting::story::Severity;
 use super::ExploreCommand;
 use super::saved::Failures;
 use crate::judge::exploration::Exploration;
-use crate::judge::items::difference::DifferenceKind;
-use crate::judge::items::results::{CampaignResult, CauseReport};
 use crate::judge::recovery::{FailureGroup, RecoverySummary};
 use crate::report::{ItemReport, ItemRunInfo};
-use crate::settings::FailingCauses;
+use lookback_differential_items::difference::DifferenceKind;
+use lookback_differential_items::results::{CampaignResult, CauseReport};
+use lookback_stored_files::expectations::FailingCauses;
 
 impl ExploreCommand<'_> {
     /// The incidents of a run without a baseline. One is excused if the run has a failure that matches it, and that

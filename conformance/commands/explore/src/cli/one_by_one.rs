@@ -21,13 +21,13 @@ use super::{ExploreCommand, open_gate_files};
 use crate::draw::Planned;
 use crate::judge::expectations::ExpectedCauses;
 use crate::judge::exploration::Exploration;
-use crate::judge::items::ServicePair;
-use crate::judge::items::results::CampaignResult;
 use crate::judge::recovery::RecoverySummary;
 use crate::report::{ItemReport, ItemRunInfo, corpus};
 use crate::run::{Explorer, TargetFactory};
 use crate::search::items::explore;
 use crate::settings::{CampaignControl, ItemSettings, Settings};
+use lookback_differential_items::ServicePair;
+use lookback_differential_items::results::CampaignResult;
 
 /// A recovery program that a run has drawn.
 pub struct RecoveryProgram(Planned);

@@ -7,6 +7,7 @@
 
 use std::path::PathBuf;
 
+use crate::report::stories::story_of_cause;
 use lookback_case_format::corpus::{Clause, Corpus};
 use lookback_command::{columns, counted};
 use lookback_reporting::story::{self, Severity, Story};
@@ -70,7 +71,7 @@ impl Failures {
             let rule = report.cause.rule(report.first_request(), report.clause);
             failures.all.push(FailingCause {
                 clause: rule.unwrap_or_default().to_owned(),
-                ..FailingCause::new(report.cause.to_string(), report.story())
+                ..FailingCause::new(report.cause.to_string(), story_of_cause(report))
             });
         }
         failures

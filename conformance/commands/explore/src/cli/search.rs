@@ -20,8 +20,6 @@ use super::saved::Failures;
 use super::services::OpenedService;
 use super::{ExploreCommand, Inputs};
 use crate::judge::exploration::Exploration;
-use crate::judge::items::ServicePair;
-use crate::judge::items::results::CampaignResult;
 use crate::judge::recovery::RecoverySummary;
 use crate::judge::sdk::SdkCheck;
 use crate::report::{ItemReport, ItemRunInfo};
@@ -29,6 +27,8 @@ use crate::run::Explorer;
 use crate::save::{self, Drafts, Saver};
 use crate::search::items::explore_saving;
 use crate::settings::{CampaignControl, ItemSettings, Settings};
+use lookback_differential_items::ServicePair;
+use lookback_differential_items::results::CampaignResult;
 
 /// What has run the programs of the search, and runs them again while they are shrunk.
 struct Runners {

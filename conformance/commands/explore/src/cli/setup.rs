@@ -13,11 +13,11 @@ use lookback_traffic::program::Programs;
 
 use super::ExploreCommand;
 use super::services::OpenedService;
-use crate::judge::items::ServicePair;
-use crate::judge::items::known::Matchers;
-use crate::judge::items::message::EquivalentMessages;
 use crate::run::Explorer;
 use crate::settings::{CampaignControl, ItemSettings, Settings};
+use lookback_differential_items::ServicePair;
+use lookback_differential_items::known::Matchers;
+use lookback_differential_items::message::EquivalentMessages;
 
 /// The default number of concurrent item programs. Programs that share a movable clock run one at a time instead.
 const ITEM_JOBS: usize = 8;

@@ -8,7 +8,8 @@
 
 use std::collections::BTreeSet;
 
-use lookback_machine::{Goal, ProgramPlan};
+use lookback_generator::ProgramPlan;
+use lookback_machine::Goal;
 
 use super::{NO_STEPS, Planned};
 

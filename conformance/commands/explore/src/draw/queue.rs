@@ -15,7 +15,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lookback_machine::{Feature, ProgramPlan};
+use lookback_generator::ProgramPlan;
+use lookback_machine::Feature;
 
 use super::goals::Goals;
 use super::{NO_STEPS, Numbered, Planned};

@@ -17,7 +17,8 @@ use serde::{Deserialize, Serialize};
 
 use super::exploration::Exploration;
 use super::recovery::RecoverySummary;
-use crate::settings::{FailingCauses, Support};
+use crate::settings::Support;
+use lookback_stored_files::expectations::FailingCauses;
 
 /// The format version that is written, and the newest that can be read.
 const VERSION: u32 = 2;

@@ -25,10 +25,10 @@ use lookback_gate::release::{THIS_RELEASE, unlisted};
 use lookback_reporting::incidents::Incidents;
 use serde::{Deserialize, Serialize};
 
-use super::items::known::Matchers;
-use super::items::results::{ItemReport, VERSION};
 use super::recovery::RecoverySummary;
 use super::services::ServiceComparison;
+use lookback_differential_items::known::Matchers;
+use lookback_differential_items::results::{ItemReport, VERSION};
 
 /// The exit status of a run that has passed.
 const PASSED: u8 = 0;

@@ -15,7 +15,7 @@ use lookback_findings::finding::Tier;
 
 use super::recovery::{FailureGroup, RecoverySummary};
 use crate::run::{TargetFactory, lock};
-use crate::settings::FailingCauses;
+use lookback_stored_files::expectations::FailingCauses;
 
 /// Collects the responses that the SDK cannot parse: for each operation, the first error. Clones share one collection.
 #[derive(Clone, Debug, Default)]

@@ -16,9 +16,9 @@ use std::fmt::Write as _;
 use lookback_command::counted;
 
 use super::{ItemReport, truncate};
-use crate::judge::items::difference::ItemCause;
-use crate::judge::items::known::{EvidenceClass, KnownCauses, Matchers};
-use crate::judge::items::results::DifferingExample;
+use lookback_differential_items::difference::ItemCause;
+use lookback_differential_items::known::{EvidenceClass, KnownCauses, Matchers};
+use lookback_differential_items::results::DifferingExample;
 
 /// How many targets must agree. If fewer targets than this are compared, all of them must agree.
 pub(crate) const SIDES: usize = 3;
@@ -166,10 +166,10 @@ fn describe_targets(agreement: &Agreement) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::judge::items::coverage::CallCoverage;
-    use crate::judge::items::difference::DifferenceKind;
-    use crate::judge::items::known::Classification;
     use crate::report::CauseReport;
+    use lookback_differential_items::coverage::CallCoverage;
+    use lookback_differential_items::difference::DifferenceKind;
+    use lookback_differential_items::known::Classification;
 
     const ALL_TARGETS: usize = 3;
     const ANY_TARGET: usize = 1;

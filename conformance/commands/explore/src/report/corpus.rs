@@ -14,7 +14,7 @@ use lookback_command::CommandError;
 use lookback_command::replace_section;
 
 use super::{ItemReport, agreement, table};
-use crate::judge::items::known::{KnownCauses, Matchers, Measurement};
+use lookback_differential_items::known::{KnownCauses, Matchers, Measurement};
 
 /// The known differences of a target, and their compiled patterns. Both are empty if there is no target, or it has no
 /// file.

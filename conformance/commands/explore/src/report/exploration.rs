@@ -3,6 +3,7 @@
 //!
 //! Each cause, the symptom by which failures are grouped, is one JUnit entry.
 
+use crate::report::stories::story_of_cause;
 use lookback_command::columns;
 use lookback_gate::causes::{Gate, not_offered};
 use lookback_gate::outcome::{FAILED, NOT_JUDGED};
@@ -10,11 +11,11 @@ use lookback_reporting::junit::Status;
 use lookback_reporting::lines::wrapped;
 use serde::Serialize;
 
-use super::{ItemReport, truncate};
+use super::truncate;
 use crate::judge::exploration::Exploration;
-use crate::judge::items::known::KnownCauses;
 use crate::judge::recovery::RecoverySummary;
 use crate::settings::MODEL;
+use lookback_differential_items::known::KnownCauses;
 
 impl Exploration {
     /// Adds each cause, and each reason why something was not compared, to `gate`, which collects the entries of the
@@ -56,7 +57,7 @@ impl Exploration {
         let columns_max = None;
         for report in &self.items.causes {
             let cause = report.cause.to_string();
-            let example = report.story().text(columns_max) + &self.items.command;
+            let example = story_of_cause(report).text(columns_max) + &self.items.command;
             gate.add("items", &cause, self.status(report.is_new()), &example);
         }
     }
@@ -149,7 +150,7 @@ impl Exploration {
             run: &'a Exploration,
             outcome: &'a str,
             not_compared: Vec<String>,
-            excused: Vec<super::excused::Excused>,
+            excused: Vec<lookback_differential_items::excused::Excused>,
         }
         let not_compared = match &self.against_service {
             Some(comparison) => comparison.reasons_not_compared(),
@@ -185,26 +186,4 @@ pub(crate) fn deciders(recovery: &RecoverySummary, item_program_count: u64, refe
         });
     }
     (!deciders.is_empty()).then(|| deciders.join("; "))
-}
-
-impl ItemReport {
-    /// Wraps these results of item programs as a whole run that had no recovery programs.
-    fn as_exploration(&self) -> Exploration {
-        Exploration::new(self.clone(), RecoverySummary::default())
-    }
-
-    /// The exit status of a run of item programs alone; see [`Exploration::exit_status`].
-    pub fn exit_status(&self) -> u8 {
-        self.as_exploration().exit_status()
-    }
-
-    /// The report for a terminal. `known` must be the list with which the differences were classified.
-    pub fn text(&self, known: &KnownCauses) -> String {
-        self.as_exploration().text(known)
-    }
-
-    /// The report as JSON.
-    pub fn json(&self) -> String {
-        self.as_exploration().json()
-    }
 }

@@ -16,10 +16,10 @@ use lookback_reproduce::Trigger;
 use serde_json::Value;
 
 use super::CauseReport;
-use crate::judge::items::difference::{DifferenceKind, READ_BACK_PREFIX};
-use crate::judge::items::places::{ANY, OMITTED_SEGMENTS, differing_places, generic_path};
 use crate::judge::recovery::FailureGroup;
 use differences::without_common_parts;
+use lookback_differential_items::difference::{DifferenceKind, READ_BACK_PREFIX};
+use lookback_differential_items::places::{ANY, OMITTED_SEGMENTS, differing_places, generic_path};
 
 /// The minimum number of requests with one cause before the title names what they have in common. With fewer, that may
 /// be chance.
@@ -102,77 +102,75 @@ struct ShownResponses {
     got: String,
 }
 
-impl CauseReport {
-    pub(crate) fn story(&self) -> Story {
-        let cause = &self.cause;
-        let ShownResponses { expected, got } = self.shown_responses();
-        let shorten = |error: &str| plain::cut(&plain::names(error), MESSAGE_CHARS_MAX).to_string();
-        // Wrong rejections, or wrong acceptances, of one operation differ only in the error message, so the title
-        // includes it.
-        let message = match cause.severity() {
-            Severity::Rejection => format!(": {}", shorten(&got)),
-            Severity::Acceptance => format!(" ({})", shorten(&expected)),
-            _ => String::new(),
-        };
-        let symptom = cause.swapped_errors().unwrap_or_else(|| cause.symptom());
-        let title = format!("{}{} {symptom}{message}", cause.operation, self.common_triggers());
-        let mut story = Story::new(cause.severity(), title);
-        story.events = cause.events(self.first_request());
-        story.sides(&expected, &[("got", &got)]);
-        if self.is_flaky && self.examples.len() == 1 {
-            story.fact("flaky", "it did not happen again");
-        }
-        story
+pub(crate) fn story_of_cause(report: &CauseReport) -> Story {
+    let cause = &report.cause;
+    let ShownResponses { expected, got } = shown_responses(report);
+    let shorten = |error: &str| plain::cut(&plain::names(error), MESSAGE_CHARS_MAX).to_string();
+    // Wrong rejections, or wrong acceptances, of one operation differ only in the error message, so the title
+    // includes it.
+    let message = match cause.severity() {
+        Severity::Rejection => format!(": {}", shorten(&got)),
+        Severity::Acceptance => format!(" ({})", shorten(&expected)),
+        _ => String::new(),
+    };
+    let symptom = cause.swapped_errors().unwrap_or_else(|| cause.symptom());
+    let title = format!("{}{} {symptom}{message}", cause.operation, common_triggers(report));
+    let mut story = Story::new(cause.severity(), title);
+    story.events = cause.events(report.first_request());
+    story.sides(&expected, &[("got", &got)]);
+    if report.is_flaky && report.examples.len() == 1 {
+        story.fact("flaky", "it did not happen again");
     }
+    story
+}
 
-    /// A phrase for the features that all requests with this cause share, such as " with Limit". It follows the
-    /// operation's name in the title, and may be empty.
-    fn common_triggers(&self) -> String {
-        if self.examples.len() < EXAMPLES_MIN {
-            return String::new();
-        }
-        let mut common = triggers(self.first_request());
-        for example in &self.examples {
-            let of_example = triggers(&example.request);
-            common.retain(|it| of_example.contains(it));
-        }
-        Trigger::phrase(&common)
+/// A phrase for the features that all requests with this cause share, such as " with Limit". It follows the
+/// operation's name in the title, and may be empty.
+fn common_triggers(report: &CauseReport) -> String {
+    if report.examples.len() < EXAMPLES_MIN {
+        return String::new();
     }
+    let mut common = triggers(report.first_request());
+    for example in &report.examples {
+        let of_example = triggers(&example.request);
+        common.retain(|it| of_example.contains(it));
+    }
+    Trigger::phrase(&common)
+}
 
-    fn shown_responses(&self) -> ShownResponses {
-        // Unless the difference is within the bodies, the error or the success of each response says it all.
-        if self.cause.kind != DifferenceKind::Body {
-            return ShownResponses { expected: outcome(&self.expected), got: outcome(&self.found) };
-        }
-        // Show as little as identifies the difference: one value, else the parts that differ, else the whole responses.
-        self.values_at_place().or_else(|| self.differing_parts()).unwrap_or_else(|| ShownResponses {
-            expected: self.expected.replace("HTTP 200 ", ""),
-            got: self.found.replace("HTTP 200 ", ""),
-        })
+fn shown_responses(report: &CauseReport) -> ShownResponses {
+    // Unless the difference is within the bodies, the error or the success of each response says it all.
+    if report.cause.kind != DifferenceKind::Body {
+        return ShownResponses { expected: outcome(&report.expected), got: outcome(&report.found) };
     }
+    // Show as little as identifies the difference: one value, else the parts that differ, else the whole responses.
+    values_at_place(report).or_else(|| differing_parts(report)).unwrap_or_else(|| ShownResponses {
+        expected: report.expected.replace("HTTP 200 ", ""),
+        got: report.found.replace("HTTP 200 ", ""),
+    })
+}
 
-    /// Both bodies without what they have in common.
-    fn differing_parts(&self) -> Option<ShownResponses> {
-        let expected = body(&self.expected)?;
-        let found = body(&self.found)?;
-        let shown = |own: &Value, other: &Value| match without_common_parts(own, other) {
-            part if part == *own => part.to_string(),
-            part => format!("{part} (only what differs)"),
-        };
-        Some(ShownResponses { expected: shown(&expected, &found), got: shown(&found, &expected) })
-    }
+/// Both bodies without what they have in common.
+fn differing_parts(report: &CauseReport) -> Option<ShownResponses> {
+    let expected = body(&report.expected)?;
+    let found = body(&report.found)?;
+    let shown = |own: &Value, other: &Value| match without_common_parts(own, other) {
+        part if part == *own => part.to_string(),
+        part => format!("{part} (only what differs)"),
+    };
+    Some(ShownResponses { expected: shown(&expected, &found), got: shown(&found, &expected) })
+}
 
-    /// The expected and the actual value at the first location where the bodies differ in the way that this cause
-    /// describes.
-    fn values_at_place(&self) -> Option<ShownResponses> {
-        let expected = body(&self.expected)?;
-        let found = body(&self.found)?;
-        // The prefix marks a difference that was found by reading an updated item back, and is no part of the path.
-        let at = self.cause.at.trim_start_matches(READ_BACK_PREFIX);
-        let pointer = pointer_to_difference(&expected, &found, at)?;
-        let shown = |body: &Value| body.pointer(&pointer).map_or("nothing".into(), Value::to_string);
-        Some(ShownResponses { expected: format!("{pointer}: {}", shown(&expected)), got: shown(&found) })
-    }
+/// The expected and the actual value at the first location where the bodies differ in the way that this cause
+/// describes.
+fn values_at_place(report: &CauseReport) -> Option<ShownResponses> {
+    let expected = body(&report.expected)?;
+    let found = body(&report.found)?;
+    // The prefix marks a difference that was found by reading an updated item back, and is no part of the path.
+    let at = report.cause.at.trim_start_matches(READ_BACK_PREFIX);
+    let pointer = pointer_to_difference(&expected, &found, at)?;
+    let shown = |body: &Value| body.pointer(&pointer).map_or("nothing".into(), Value::to_string);
+    Some(ShownResponses { expected: format!("{pointer}: {}", shown(&expected)), got: shown(&found) })
 }
 
 /// The features of a request that may provoke a defect. A request that is not JSON has none.

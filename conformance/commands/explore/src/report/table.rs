@@ -8,7 +8,7 @@ use std::fmt::Write as _;
 
 use lookback_command::counted;
 
-use crate::judge::items::known::{Classification, EvidenceClass, KnownCauses};
+use lookback_differential_items::known::{Classification, EvidenceClass, KnownCauses};
 
 /// The markers around the generated section of a Markdown file.
 pub const MARKS: (&str, &str) = ("<!-- exploration:begin -->\n", "<!-- exploration:end -->");

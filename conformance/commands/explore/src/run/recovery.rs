@@ -9,8 +9,8 @@
 //! service.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex};
 
 use lookback_case_format::program::Program;
 use lookback_client::Identities;
@@ -152,7 +152,8 @@ impl Explorer {
         until: Option<Instant>,
         on_finished: impl Fn(&Planned),
     ) -> Result<Vec<Execution>, Abort> {
-        if let Some(Ok(mut started)) = self.started_programs.as_ref().map(Mutex::lock) {
+        #[cfg(feature = "test-support")]
+        if let Some(Ok(mut started)) = self.started_programs.as_ref().map(std::sync::Mutex::lock) {
             started.extend_from_slice(&programs);
         }
         let mut batch = Vec::new();

@@ -14,10 +14,10 @@ use lookback_reproduce::{TEST_RUNS_MIN, TrackedFailure, with_check};
 
 use super::entry::Content;
 use super::{Drafts, FailingProgram};
-use crate::judge::items::ServicePair;
 use crate::judge::recovery::{FailureGroup, RecoverySummary};
 use crate::shrink::assertion::{Gaps, case_of, failing_case};
 use crate::shrink::{ShrunkItemProgram, case_file};
+use lookback_differential_items::ServicePair;
 
 /// The id of a recovery program that is about to be saved.
 const ID: &str = "recovery/found";

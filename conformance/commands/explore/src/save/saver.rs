@@ -20,9 +20,9 @@ use lookback_findings::finding::RecoveryPath;
 
 use super::{Drafts, FailingProgram, SaveEvent, SaveOptions, ShrinkProgress, clauses, origin};
 use crate::judge::exploration::Exploration;
-use crate::judge::items::ServicePair;
 use crate::run::{Explorer, core_count};
 use crate::settings::ItemSettings;
+use lookback_differential_items::ServicePair;
 use selection::{SaveQueue, UnshrunkFinding};
 use shrinking::{FindingShrinker, Shrinking};
 use writing::CaseWriter;

@@ -12,15 +12,15 @@ use futures::StreamExt as _;
 use lookback_command::Shard;
 
 use super::confirm::items::Examiner;
-use crate::judge::items::ServicePair;
-use crate::judge::items::difference::DifferenceKind;
-use crate::judge::items::execute::ProgramResult;
-use crate::judge::items::results::CampaignResult;
 use crate::run::joined;
-use crate::run::side::WAIT_MAX;
 use crate::save::Drafts;
 use crate::settings::{CampaignControl, ItemSettings};
 use crate::shrink::ShrunkItemProgram;
+use lookback_differential_items::ServicePair;
+use lookback_differential_items::difference::DifferenceKind;
+use lookback_differential_items::execute::ProgramResult;
+use lookback_differential_items::results::CampaignResult;
+use lookback_differential_items::side::WAIT_MAX;
 
 /// Runs programs until enough calls are compared, the target stays unreachable, or `control` ends the run. Unless
 /// [`ItemSettings::keeps_going`] is set, a difference that is not already known also ends it.

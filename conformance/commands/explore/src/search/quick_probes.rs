@@ -13,6 +13,7 @@
 
 use std::collections::BTreeMap;
 
+use lookback_generator::wait_s_min;
 use lookback_machine::{Feature, QUICK_PROBE_S};
 use lookback_runner::run::Verdict;
 
@@ -70,7 +71,7 @@ impl Features {
     fn advice_on_time(&self, feature: Feature, wait_s_max: u64) -> Option<String> {
         // Without a lag, programs need not wait until a time becomes restorable.
         let helpful_feature = if self.lags() { None } else { Some(Feature::NoLag) };
-        let wait_s = feature.wait_s_min(helpful_feature);
+        let wait_s = wait_s_min(feature, helpful_feature);
         if wait_s <= wait_s_max {
             return None;
         }

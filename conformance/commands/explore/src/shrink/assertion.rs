@@ -10,19 +10,17 @@
 //!   response that has differed.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 
 use lookback_case_format::case::found::{FOUND, Found};
 use lookback_case_format::case::{Case, load};
 use lookback_case_format::knowledge;
-use lookback_case_format::program::Program;
 use lookback_client::Access;
 use lookback_client::Operation;
 use lookback_findings::finding::{Findings, Tier};
 use lookback_findings::json::Json as _;
 use lookback_in_process::model::Model;
 use lookback_reproduce::{TrackedFailure, case_text, on_model};
-use lookback_runner::run::{CaseResult, Options, Verdict, judge_program, wait_for_time_of_day};
+use lookback_runner::run::Verdict;
 use lookback_traffic::program::{ProgramStep, Reading};
 use serde_json::{Value, json};
 
@@ -30,11 +28,11 @@ use super::ShrunkItemProgram;
 use super::case_file::{call_step, with_case_prefix};
 use super::parallel_scan::ParallelScan;
 use super::pattern::{Response, expectation, is_about_item_list};
-use crate::judge::items::difference::{DifferenceKind, ItemCause, body};
-use crate::judge::items::execute::DifferingStep;
-use crate::judge::items::steps::{creation, is_write, read_backs};
-use crate::judge::items::{ServicePair, time_of_day_s};
-use crate::run::side::{CallOutcome, Side, operation_of};
+use lookback_differential_items::difference::{DifferenceKind, ItemCause, body};
+use lookback_differential_items::execute::DifferingStep;
+use lookback_differential_items::side::{CallOutcome, Side, operation_of};
+use lookback_differential_items::steps::{creation, is_write, read_backs};
+use lookback_differential_items::{ServicePair, time_of_day_s};
 
 /// How long an eventually consistent read may lag, in seconds.
 const LAG_S: u32 = 5;
@@ -46,19 +44,6 @@ const ACTIVE_WITHIN_S: u32 = 1800;
 pub(crate) enum Gaps {
     Kept,
     Omitted,
-}
-
-impl ServicePair {
-    /// Runs a case on the target, at its time of day.
-    pub(crate) async fn run_case(&self, case: &Program) -> Option<CaseResult> {
-        static NUMBER: AtomicUsize = AtomicUsize::new(0);
-        let options = Options { prefix: format!("{}-c", self.prefix), ..Options::new() };
-        let target = (self.target)();
-        wait_for_time_of_day(&*target, case.circumstances.time_of_day_s).await;
-        let number = NUMBER.fetch_add(1, Ordering::Relaxed);
-        let run = Box::pin(judge_program(&*target, case, number, &options)).await;
-        run.ok()
-    }
 }
 
 /// The text of a case that passes on the model and fails on the target. `None` if running the case does not give those

@@ -10,7 +10,7 @@ use lookback_findings::json::Json as _;
 use lookback_traffic::program::{Body, ProgramStep, Reading};
 use serde_json::{Value, json};
 
-use crate::run::pages::SEGMENTS_MAX;
+use lookback_differential_items::pages::SEGMENTS_MAX;
 
 /// A step of an item program that reads all pages of all segments.
 pub(super) struct ParallelScan {

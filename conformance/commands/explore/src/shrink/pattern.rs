@@ -20,8 +20,8 @@ use lookback_findings::json::{Json as _, elements};
 use serde_json::{Value, json};
 
 use super::ShrunkItemProgram;
-use crate::judge::items::difference::{DifferenceKind, ItemCause};
-use crate::judge::items::normalise::{INDEX_ORDER, index_sort_key};
+use lookback_differential_items::difference::{DifferenceKind, ItemCause};
+use lookback_differential_items::normalise::{INDEX_ORDER, index_sort_key};
 
 /// The reference model's response to a request.
 pub(super) struct Response<'a> {

@@ -15,7 +15,7 @@ use crate::time::DESCRIPTION_STALE_S;
 use crate::{Api, Machine};
 
 /// The subject of the steps that read settings back.
-pub(crate) const SETTINGS_SUBJECT: &str = "setting of a table";
+pub const SETTINGS_SUBJECT: &str = "setting of a table";
 
 const INFREQUENT_ACCESS: &str = "STANDARD_INFREQUENT_ACCESS";
 

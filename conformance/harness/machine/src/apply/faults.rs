@@ -27,7 +27,7 @@ const JOB_DESCRIPTIONS: [(&str, Api); 3] =
 
 /// A fault to inject into the next suitable request of this operation.
 #[derive(Clone, Copy)]
-pub(crate) struct PlannedFault {
+pub struct PlannedFault {
     pub fault: Fault,
     pub operation: Api,
 }

@@ -25,7 +25,7 @@ const ORDINARY_INDEX_INTERVAL: usize = 3;
 const SMALL_ITEM_COUNT_MAX: usize = 100;
 
 /// A step that compares items with the expected ones.
-pub(crate) struct ItemsCheck {
+pub struct ItemsCheck {
     pub step: Action,
     /// Whether a correct service may return no item at all.
     pub may_be_empty: bool,

@@ -22,7 +22,7 @@ use crate::write::{ItemAction, ItemWrite};
 use crate::{Api, Item, Machine, Path};
 
 /// The clause of the two comparisons. No other step has it, so it identifies them.
-pub(crate) const REPORTED_TIME_CLAUSE: &str = "PITR-RESTORE-008";
+pub const REPORTED_TIME_CLAUSE: &str = "PITR-RESTORE-008";
 /// The attribute in which an item holds the time of its write.
 pub(super) const STAMP: &str = "written_s";
 pub(super) const LATEST_TIME_POINTER: &str =

@@ -18,10 +18,10 @@ use crate::{Api, Feature, Known, Machine};
 
 /// The first word in the subject of each step that sends a request again while its token may still be known.
 /// `goal::reached` recognises such steps by it.
-pub(crate) const REPEATED_SUBJECT: &str = "repeated";
+pub const REPEATED_SUBJECT: &str = "repeated";
 
 /// The idempotency token of one request.
-pub(crate) struct Token {
+pub struct Token {
     /// The number by which operations refer to its request.
     number: Number,
     pub text: String,

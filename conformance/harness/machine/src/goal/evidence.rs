@@ -18,7 +18,7 @@ use crate::{Api, Origin};
 
 /// The steps of a program, with one origin for each.
 #[derive(Clone, Copy)]
-pub(crate) struct StepsWithOrigins<'a> {
+pub struct StepsWithOrigins<'a> {
     pub actions: &'a [Action],
     pub origins: &'a [Origin],
 }

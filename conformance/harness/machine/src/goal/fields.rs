@@ -39,7 +39,7 @@ const FEATURES: [(&str, Feature); 18] = [
 ];
 
 /// Path suffixes of the fields that no program sends. They are excluded from the goals.
-pub(crate) const NEVER_SENT: [&str; 22] = [
+pub const NEVER_SENT: [&str; 22] = [
     // No SDK has this twin of BillingMode (record 23.9).
     "/TableThroughputMode",
     // The reference model has no vector indexes.
@@ -133,7 +133,7 @@ pub(super) fn is_default(path: &str, value: &Value) -> bool {
     }
 }
 
-pub(crate) fn is_never_sent(path: &str) -> bool {
+pub fn is_never_sent(path: &str) -> bool {
     NEVER_SENT.iter().any(|end| path.ends_with(end))
 }
 

@@ -40,7 +40,7 @@ pub enum Obstacle {
 
 impl Obstacle {
     /// Its name in a report, after "with".
-    pub(crate) fn name(self) -> &'static str {
+    pub fn name(self) -> &'static str {
         match self {
             Self::MissingTable => "a missing table",
             Self::TakenName => "a name that is taken",
@@ -68,12 +68,12 @@ impl Obstacle {
     }
 
     /// The label of the step that sends a request with this obstacle. `Refusal::of_step` recognises the step by it.
-    pub(crate) fn subject(self) -> String {
+    pub fn subject(self) -> String {
         format!("request with {}", self.name())
     }
 
     /// The feature that it needs, beside that of its operation.
-    pub(crate) fn feature(self) -> Option<Feature> {
+    pub fn feature(self) -> Option<Feature> {
         match self {
             Self::ExpiredBackup | Self::SystemBackup => Some(Feature::SystemBackups),
             Self::ShortPeriod | Self::LongPeriod => Some(Feature::IncrementalExports),

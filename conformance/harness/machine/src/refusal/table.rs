@@ -5,7 +5,7 @@
 use super::Obstacle;
 use crate::{Api, Origin};
 
-pub(crate) struct Refusal {
+pub struct Refusal {
     pub obstacle: Obstacle,
     pub operations: &'static [Api],
     /// `None` if any error will do, because the catalogue checks which one it is.
@@ -41,7 +41,7 @@ impl Refusal {
     }
 }
 
-pub(crate) const REFUSALS: &[Refusal] = &[
+pub const REFUSALS: &[Refusal] = &[
     Refusal {
         obstacle: Obstacle::MissingTable,
         operations: &[

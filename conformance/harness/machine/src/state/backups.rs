@@ -10,7 +10,7 @@ use crate::time::{CHANGE_S_MAX, DAY_S, JOB_S_MAX, RETENTION_DAYS, RETENTION_S, T
 use crate::{Feature, Known};
 
 #[derive(Clone)]
-pub(crate) struct Backup {
+pub struct Backup {
     /// Which items it holds.
     pub snapshot: Snapshot,
     /// The keys, indexes and capacity that a restore of it gets.
@@ -21,7 +21,7 @@ pub(crate) struct Backup {
 }
 
 #[derive(Clone, Copy)]
-pub(crate) enum BackupKind {
+pub enum BackupKind {
     OnDemand,
     /// Created by the deletion of its table. It may expire after that table's recovery period, or after 35 days
     /// (SYSTEM-BACKUP-005).
@@ -31,7 +31,7 @@ pub(crate) enum BackupKind {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Existence {
+pub enum Existence {
     Exists,
     /// It is being deleted, or its age is between the earliest and the latest at which it may expire.
     Uncertain,

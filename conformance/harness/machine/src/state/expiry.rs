@@ -12,24 +12,24 @@ use crate::step::variable;
 use crate::time::{CHANGE_S_MAX, DAY_S, EXPIRY_WAIT_S, Time};
 
 /// An item whose time to live is further in the past is never deleted (TTL-005).
-pub(crate) const EXPIRY_AGE_S_MAX: i64 = 5 * 365 * DAY_S;
+pub const EXPIRY_AGE_S_MAX: i64 = 5 * 365 * DAY_S;
 
 /// The usual attribute of the time to live.
-pub(crate) const EXPIRES: &str = "expires_s";
+pub const EXPIRES: &str = "expires_s";
 
 /// Unusual names for the TTL attribute. Each needs a placeholder in an expression, or is easily confused with another
 /// name.
-pub(crate) const HARD_EXPIRY_NAMES: [&str; 8] =
+pub const HARD_EXPIRY_NAMES: [&str; 8] =
     ["ttl", "ExpiresAt", "expires.at", "expires at", "TTL", "expires-at", "#é'\"", "_ttl"];
 
 /// All attributes that hold a time to live, the usual one first.
-pub(crate) fn expiry_names() -> impl Iterator<Item = &'static str> {
+pub fn expiry_names() -> impl Iterator<Item = &'static str> {
     std::iter::once(EXPIRES).chain(HARD_EXPIRY_NAMES)
 }
 
 /// A way to write the number of a time to live: what stands before and after its whole seconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Spelling {
+pub struct Spelling {
     /// Its name in the keys of items.
     pub name: &'static str,
     prefix: &'static str,

@@ -25,7 +25,7 @@ const FILTER_SAMPLE: usize = 20;
 
 /// An export that has been requested.
 #[derive(Clone)]
-pub(crate) struct Exported {
+pub struct Exported {
     pub request: Export,
     pub snapshot: Snapshot,
     /// The records of an incremental export, unless they are uncertain.

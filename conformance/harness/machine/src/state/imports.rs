@@ -15,7 +15,7 @@ use crate::object::{ImportFormat, Object};
 use crate::operation::{Import, ImportFiles, Location, Number};
 
 /// The expected result of an import.
-pub(crate) struct Imported {
+pub struct Imported {
     pub contents: TableContents,
     /// Whether the files have only valid items, so that the import has to complete.
     pub is_valid: bool,

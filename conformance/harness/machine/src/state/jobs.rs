@@ -10,7 +10,7 @@ use crate::contents::TableContents;
 use crate::operation::{Name, Number};
 
 #[derive(Clone)]
-pub(crate) enum StartedJob {
+pub enum StartedJob {
     Backup(Number),
     Export(Number),
     Restore {
@@ -27,7 +27,7 @@ pub(crate) enum StartedJob {
 
 /// The table that a restore or an import is making.
 #[derive(Clone)]
-pub(crate) struct NewTable {
+pub struct NewTable {
     pub full_name: String,
     /// The name by which later operations use the table. `None` if the program only compares its items.
     pub name: Option<Name>,

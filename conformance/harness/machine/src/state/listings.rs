@@ -11,7 +11,7 @@ use crate::time::{INSTANT_S, Time};
 
 /// The fields of a ListBackups that select backups. The bounds are instants.
 #[derive(Clone, Copy)]
-pub(crate) struct BackupFilter {
+pub struct BackupFilter {
     pub table: Name,
     pub backup_type: Option<&'static str>,
     pub lower_bound: Option<Number>,
@@ -20,7 +20,7 @@ pub(crate) struct BackupFilter {
 
 /// The backups about which all correct services agree in one listing.
 #[derive(Default)]
-pub(crate) struct ListedBackups {
+pub struct ListedBackups {
     pub included: Vec<Number>,
     /// For each field of the request that excludes a backup which all other fields select, one such backup.
     pub excluded_by: BTreeMap<&'static str, Number>,
@@ -29,7 +29,7 @@ pub(crate) struct ListedBackups {
 }
 
 /// Whether one time is before another. `None` if they are too close to tell.
-pub(crate) fn is_before(one: Time, other: Time) -> Option<bool> {
+pub fn is_before(one: Time, other: Time) -> Option<bool> {
     let distance_s = other.s_min - one.s_min;
     if distance_s.abs() < INSTANT_S {
         return None;

@@ -17,7 +17,7 @@ use crate::history::{ReadInterval, TableHistory};
 use crate::operation::Name;
 
 #[derive(Clone)]
-pub(crate) struct TableFacts {
+pub struct TableFacts {
     pub name: Name,
     pub shape: Shape,
     /// When its indexes or its capacity last changed.
@@ -41,7 +41,7 @@ pub(crate) struct TableFacts {
 
 /// The keys, indexes and capacity of a table, which a restored copy inherits.
 #[derive(Clone)]
-pub(crate) struct Shape {
+pub struct Shape {
     pub definition: Definition,
     /// Whether `definition` is the whole truth. If not, a correct service may have given the table further indexes, or
     /// another capacity.
@@ -53,7 +53,7 @@ pub(crate) struct Shape {
 /// Identifies the contents of a backup, a restore or an export: a table, and the interval in which its items were read.
 /// The items are looked up only at the comparison, because a later write may still fall into the interval.
 #[derive(Clone, Copy)]
-pub(crate) struct Snapshot {
+pub struct Snapshot {
     /// The table's position in the state.
     pub table: usize,
     pub interval: ReadInterval,

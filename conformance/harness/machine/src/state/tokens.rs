@@ -15,7 +15,7 @@ const JOB_TOKEN_S: i64 = 8 * HOUR_S;
 
 /// A request that can be repeated.
 #[derive(Clone)]
-pub(crate) struct RepeatableRequest {
+pub struct RepeatableRequest {
     pub token: String,
     /// The request alone, without assertions on its response and without variable bindings.
     pub request: Call,
@@ -25,14 +25,14 @@ pub(crate) struct RepeatableRequest {
 }
 
 #[derive(Clone)]
-pub(crate) enum SentKind {
+pub enum SentKind {
     Transaction(ItemWrite),
     Export(SentExport),
     Import(SentImport),
 }
 
 #[derive(Clone)]
-pub(crate) struct SentExport {
+pub struct SentExport {
     pub export: Export,
     /// The variable with its ARN.
     pub arn: String,
@@ -47,7 +47,7 @@ impl SentExport {
 }
 
 #[derive(Clone)]
-pub(crate) struct SentImport {
+pub struct SentImport {
     /// The name of the imported table. `None` if the program only compares its items.
     pub name: Option<Name>,
     pub full_name: String,
@@ -57,7 +57,7 @@ pub(crate) struct SentImport {
 
 /// Whether a correct service still remembers a token.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum TokenStatus {
+pub enum TokenStatus {
     Remembered,
     /// The token is close to the end of its lifetime, so the service may or may not remember it.
     Uncertain,

@@ -11,7 +11,7 @@ use crate::operation::{Name, Number};
 use crate::time::{BAND_S, DAY_S, INSTANT_S, JOB_S_MAX, RETENTION_DAYS, RETENTION_S, Time};
 
 #[derive(Clone)]
-pub(crate) struct Window {
+pub struct Window {
     /// When point-in-time recovery was turned on.
     pub since_s: i64,
     /// The same time if every call is as slow as it may be.

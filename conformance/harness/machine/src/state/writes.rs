@@ -16,7 +16,7 @@ use crate::operation::Name;
 use crate::write::{AttributeEdit, ItemAction, ItemWrite, LARGE, RACED, Route};
 
 /// What a key may hold after a write.
-pub(crate) struct WriteResult {
+pub struct WriteResult {
     pub table: Name,
     pub key: Item,
     pub candidates: PossibleItems,

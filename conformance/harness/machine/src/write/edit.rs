@@ -9,7 +9,7 @@ use crate::attribute::Scalar;
 use crate::step::merged;
 
 #[derive(Clone, Debug)]
-pub(crate) enum AttributeEdit {
+pub enum AttributeEdit {
     Set(Value),
     SetIfAbsent(Value),
     /// Takes the value that another attribute had before the update (ITEM-047).

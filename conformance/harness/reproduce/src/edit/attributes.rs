@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use super::items::{sent_attributes, visit_items, visit_objects_in};
 use super::{Edit, edit, expressions, remove_part};
-use crate::json::{Json, child};
-use crate::sequence::Sequence;
-use crate::step;
+use lookback_sequence::items::{sent_attributes, visit_items, visit_objects_in};
+use lookback_sequence::json::{Json, child};
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step;
 
 const SHORT_KEY_NAMES: [&str; 2] = ["pk", "sk"];
 const SHORT_NAMES: [&str; 6] = ["a", "b", "c", "d", "e", "f"];

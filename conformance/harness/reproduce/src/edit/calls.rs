@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 
 use lookback_case_format::pattern::item;
 use lookback_client::Operation::CreateTable;
+use lookback_sequence::sequence::feeds_interrupted_job;
 use serde_json::{Value, json};
 
 use super::slice::{is_precondition, slice};
-use super::{Edit, both, delete_step, edit, faults, names, remove_part, replace_step, waits};
-use crate::json::{Json, only_field, substituted};
-use crate::sequence::Sequence;
-use crate::step::{self, Group, Step};
+use super::{Edit, both, delete_step, edit, names, remove_part, replace_step, waits};
+use lookback_sequence::json::{Json, only_field, substituted};
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::{self, Group, Step};
 
 /// Sends overlapping steps one after the other.
 pub fn without_overlap(sequence: &Sequence) -> Vec<Edit> {
@@ -35,7 +36,7 @@ fn without_entries(sequence: &Sequence, is_removed: impl Fn(&Step, &Value) -> bo
         let would_empty_check = position == sequence.check_position() && entries.len() <= 1;
         // An import that a restart interrupts needs its many lines to be still running then, so its upload is left
         // alone.
-        if would_empty_check || faults::feeds_interrupted_job(sequence, step) {
+        if would_empty_check || feeds_interrupted_job(sequence, step) {
             continue;
         }
         for entry in entries.iter().filter(|it| is_removed(step, it.value)) {

@@ -5,9 +5,9 @@ use lookback_client::Operation::{DeleteItem, PutItem, UpdateTimeToLive};
 use serde_json::{Value, json};
 
 use super::{Edit, edit};
-use crate::json::Json;
-use crate::sequence::Sequence;
-use crate::step::{self, Step};
+use lookback_sequence::json::Json;
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::{self, Step};
 
 /// For each item with a time to live, an edit that deletes it before the longest later wait, and leaves the time to
 /// live off.

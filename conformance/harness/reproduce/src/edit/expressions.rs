@@ -6,9 +6,9 @@ use serde_json::{Value, json};
 
 use super::requests::request_pointers;
 use super::{Edit, edit_step};
-use crate::json::{Json, as_text, child, only_field};
-use crate::sequence::Sequence;
-use crate::step::Step;
+use lookback_sequence::json::{Json, as_text, child, only_field};
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::Step;
 
 const PLACEHOLDER_FIELDS: [&str; 2] = ["ExpressionAttributeNames", "ExpressionAttributeValues"];
 /// The words that begin the clauses of an update.

@@ -3,14 +3,11 @@
 //! restart.
 
 use lookback_case_format::case::fault::Fault;
+use lookback_sequence::sequence::{BUSY_LINES, feeds_interrupted_job};
 
 use super::{Edit, delete_step, edit_step};
-use crate::json::Json;
-use crate::sequence::Sequence;
-use crate::step::{Action, Step};
-
-/// An import of this many lines is reliably still running when the service is restarted.
-const BUSY_LINES: usize = 100;
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::{Action, Step};
 
 /// Removes the fault from each call, and deletes each restart.
 pub fn without_faults(sequence: &Sequence) -> Vec<Edit> {
@@ -61,19 +58,6 @@ fn remove_load(step: &mut Step) {
     if let Action::Restart(restart) = &mut step.action {
         restart.input.load = None;
     }
-}
-
-/// Whether a step uploads the source of an import that a restart interrupts. Its lines are not removed one by one: with
-/// barely enough of them, the import would sometimes finish before the restart, and the test would be flaky.
-pub fn feeds_interrupted_job(sequence: &Sequence, step: &Step) -> bool {
-    let is_long_upload = step.is_upload() && step.sent().len() >= BUSY_LINES;
-    is_long_upload && sequence.any(is_interrupted_import)
-}
-
-fn is_interrupted_import(step: &Step) -> bool {
-    let is_import = step.input().has("InputFormat");
-    let restarts_service = step.fault().and_then(Fault::shutdown).is_some();
-    is_import && restarts_service
 }
 
 /// Offers two cuts of the source of an interrupted import: to one line, in case the failure does not need the import to

@@ -12,10 +12,10 @@ use lookback_client::Operation::{CreateTable, GetItem, ImportTable};
 use serde_json::Value;
 
 use super::{Edit, edit};
-use crate::json::{Json, segments, substituted, template};
 use crate::pytest::snake_case;
-use crate::sequence::Sequence;
-use crate::step::{self, Action, Step, TABLE_PREFIX};
+use lookback_sequence::json::{Json, segments, substituted, template};
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::{self, Action, Step, TABLE_PREFIX};
 
 /// If a sequence has more different values than this in one of the [`LABELS`], they are not renamed, because their
 /// original names may help the reader to tell them apart.

@@ -11,10 +11,10 @@ use lookback_client::Operation::{BatchWriteItem, PutItem, Query};
 use serde_json::{Value, json};
 
 use super::{Edit, edit};
-use crate::json::{Json, only_field};
 use crate::pytest::is_one_loop;
-use crate::sequence::Sequence;
-use crate::step::{self, Step};
+use lookback_sequence::json::{Json, only_field};
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::{self, Step};
 
 /// Items are replaced by copies only if there are at least this many. Fewer are short enough for a test to list.
 const MANY_ITEMS: usize = 9;

@@ -7,9 +7,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Edit, edit};
-use crate::sequence::Sequence;
-use crate::step::{self, Access, Step};
 use lookback_client::Operation::{CreateBackup, CreateTable, ExportTableToPointInTime};
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::{self, Access, Step};
 
 /// The names of tables and variables.
 type Names = BTreeSet<String>;

@@ -7,8 +7,8 @@
 use serde_json::{Value, json};
 
 use super::{Edit, replace_step};
-use crate::json::Json;
-use crate::sequence::Sequence;
+use lookback_sequence::json::Json;
+use lookback_sequence::sequence::Sequence;
 
 /// An INSERT whose values are all parameters, such as `INSERT INTO "music" VALUE {'pk': ?, 'v': ?}`.
 #[derive(Clone)]

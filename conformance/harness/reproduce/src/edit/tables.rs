@@ -8,9 +8,9 @@ use lookback_client::Operation::UpdateTable;
 use serde_json::{Value, json};
 
 use super::{Edit, both, edit_step, remove_part};
-use crate::json::{Json, any_string, child};
-use crate::sequence::Sequence;
-use crate::step::{self, Step};
+use lookback_sequence::json::{Json, any_string, child};
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::{self, Step};
 
 const INDEX_LISTS: [&str; 2] = ["GlobalSecondaryIndexes", "LocalSecondaryIndexes"];
 

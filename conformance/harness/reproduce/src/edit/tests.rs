@@ -14,7 +14,7 @@ const FIRST_OWN: usize = 2;
 /// The sequence of a case file, which need not have a title.
 fn sequence_with(mut file: Value) -> Sequence {
     file.set("title", "t");
-    crate::literal::sequence(&load::of_file("file/t", file).unwrap(), None).unwrap()
+    lookback_sequence::literal::sequence(&load::of_file("file/t", file).unwrap(), None).unwrap()
 }
 
 /// A sequence that creates [`TABLE`], and then has these steps.

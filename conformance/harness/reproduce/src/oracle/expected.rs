@@ -15,8 +15,8 @@ use lookback_client::Operation::Query;
 use serde_json::{Value, json};
 
 use super::OracleError;
-use crate::json::{Json, as_text, children, escaped, has_string, operator};
-use crate::step::{self, Action, Step};
+use lookback_sequence::json::{Json, as_text, children, escaped, has_string, operator};
+use lookback_sequence::step::{self, Action, Step};
 
 pub use lookback_findings::finding::FROM_MODEL;
 

@@ -21,8 +21,8 @@ use serde_json::Value;
 
 use super::OracleError;
 use crate::edit;
-use crate::json::Json;
-use crate::step::{Access, IMPORT_STATUS};
+use lookback_sequence::json::Json;
+use lookback_sequence::step::{Access, IMPORT_STATUS};
 
 /// The era in which expectations are computed.
 pub const FIRST_ERA: u64 = 0;

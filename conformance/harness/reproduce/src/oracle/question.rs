@@ -17,10 +17,10 @@ use serde_json::{Value, json};
 
 use super::expected::{self, FROM_MODEL};
 use super::{Completed, OracleError, Rejections};
-use crate::json::{Json, Strings, template};
-use crate::sequence::Sequence;
-use crate::step::{self, Step};
 use crate::tidy;
+use lookback_sequence::json::{Json, Strings, template};
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::{self, Step};
 
 /// The variable in which the copy leaves what its final check has found.
 const FOUND: &str = "the result";

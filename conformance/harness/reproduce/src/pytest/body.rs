@@ -14,10 +14,10 @@ use super::delays::THROTTLES;
 use super::values::quoted;
 use super::writer::{RAW_TIMES, TestWriter};
 use super::{faults, guard, helpers, layout, steps};
-use crate::json::Strings;
-use crate::sequence::Sequence;
-use crate::source;
-use crate::step::{self, Marks, Step, TABLE_PREFIX};
+use lookback_sequence::json::Strings;
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::source;
+use lookback_sequence::step::{self, Marks, Step, TABLE_PREFIX};
 
 /// With more tables than this, the test writes their names inline instead of defining a variable for each.
 const NAMED_TABLES_MAX: usize = 4;

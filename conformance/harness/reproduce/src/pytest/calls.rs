@@ -9,6 +9,7 @@
 
 use std::collections::BTreeMap;
 
+use super::requests::is_repeated_batch;
 use lookback_case_format::case::Expectation;
 use lookback_case_format::program::build;
 use lookback_client::Operation::{
@@ -22,8 +23,8 @@ use super::conditions::{IfAbsent, ResponsePart};
 use super::delays::is_retry;
 use super::values::{PythonEncoding, quoted};
 use super::writer::TestWriter;
-use crate::json::{Json, any_string, only_field, operator};
-use crate::step::{IMPORT_STATUS, Step};
+use lookback_sequence::json::{Json, any_string, only_field, operator};
+use lookback_sequence::step::{IMPORT_STATUS, Step};
 
 /// The timeout of a polling step that specifies none.
 const POLL_S: f64 = 60.0;
@@ -145,7 +146,7 @@ impl TestWriter<'_> {
     /// both apply, the one loop has the timeout of the poll.
     fn write_plain_call(&mut self, step: &Step, retry_limit_s: Option<f64>) {
         let success = Expectation::default();
-        let (expectation, limit_s) = if step.is_repeated_batch() {
+        let (expectation, limit_s) = if is_repeated_batch(step) {
             // The helper `write_batch` repeats a BatchWriteItem until all its writes are processed, so there is nothing
             // more to assert or to poll for.
             (&success, retry_limit_s)

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 use super::layout::code_of;
 use super::values::Python;
-use crate::json::segments;
+use lookback_sequence::json::segments;
 
 pub use part::{IfAbsent, ResponsePart};
 

@@ -9,11 +9,11 @@
 //! one to poll past. A *usual* delay follows from the other calls of the sequence, by the table [`DELAYS`].
 
 use super::writer::TestWriter;
-use crate::step::Step;
 use lookback_client::Operation::{
     self, CreateBackup, CreateTable, DeleteTable, ExportTableToPointInTime, RestoreTableFromBackup,
     RestoreTableToPointInTime, TagResource, UntagResource, UpdateContinuousBackups, UpdateTable,
 };
+use lookback_sequence::step::Step;
 
 /// The errors by which DynamoDB asks any caller to slow down.
 pub const THROTTLES: [&str; 3] =

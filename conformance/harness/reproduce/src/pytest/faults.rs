@@ -23,9 +23,9 @@ use serde_json::{Value, json};
 use super::requests::Invocation;
 use super::values::{joined, quoted};
 use super::writer::{GIVES_UP_EARLY, TestWriter};
-use crate::json::{Json, only_field, segments};
-use crate::sequence::Sequence;
-use crate::step::{self, Step, TABLE_PREFIX};
+use lookback_sequence::json::{Json, only_field, segments};
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::{self, Step, TABLE_PREFIX};
 
 /// The environment variable with the command that restarts the emulator.
 pub const RESTART_VARIABLE: &str = "DYNAMODB_RESTART";

@@ -7,8 +7,8 @@
 
 use serde_json::{Map, Value};
 
-use crate::json::{Json, Strings, any_string, map_strings, substituted};
-use crate::step::Step;
+use lookback_sequence::json::{Json, Strings, any_string, map_strings, substituted};
+use lookback_sequence::step::Step;
 
 /// Fewer rounds are easier to read one by one.
 const ROUNDS_MIN: usize = 4;

@@ -6,8 +6,8 @@ use serde_json::Value;
 use super::values::{joined, quoted};
 use super::writer::TestWriter;
 use super::{faults, shapes, snake_case};
-use crate::json::Json;
-use crate::step::{self, Action, Step};
+use lookback_sequence::json::Json;
+use lookback_sequence::step::{self, Action, Step};
 
 /// A call of a Python function.
 pub struct Invocation {
@@ -84,14 +84,12 @@ fn has_valid_schema(table: &Value) -> bool {
     has_valid_roles && partition_key != sort_key
 }
 
-impl Step {
-    /// Whether it is a batch that the helper `write_batch` repeats until all its writes are processed.
-    pub(super) fn is_repeated_batch(&self) -> bool {
-        // The helper hides the responses, so it does not suit a step that needs one, or at which the test is meant to
-        // fail.
-        let needs_response = self.binds() || self.wants_error() || self.marks.is_check;
-        self.calls(BatchWriteItem) && self.polls() && !needs_response
-    }
+/// Whether a step is a batch that the helper `write_batch` repeats until all its writes are processed.
+pub(super) fn is_repeated_batch(step: &Step) -> bool {
+    // The helper hides the responses, so it does not suit a step that needs one, or at which the test is meant to
+    // fail.
+    let needs_response = step.binds() || step.wants_error() || step.marks.is_check;
+    step.calls(BatchWriteItem) && step.polls() && !needs_response
 }
 
 impl TestWriter<'_> {
@@ -141,7 +139,7 @@ impl TestWriter<'_> {
             arguments.extend(self.keywords(input));
             return Invocation::new("all_pages", arguments);
         }
-        if step.is_repeated_batch() {
+        if is_repeated_batch(step) {
             let writes = self.boto3().value(input.at("RequestItems"));
             return Invocation::new("write_batch", [client, writes]);
         }

@@ -14,8 +14,8 @@ use serde_json::{Value, json};
 use super::loops::{self, Loop};
 use super::values::{Python, PythonEncoding, joined, quoted};
 use super::writer::TestWriter;
-use crate::json::{Json, only_field};
-use crate::step::{self, Action, Guard, Overlap, Step};
+use lookback_sequence::json::{Json, only_field};
+use lookback_sequence::step::{self, Action, Guard, Overlap, Step};
 
 pub use time::{needs_movable_clock, poll_instead_of_sleeping};
 
@@ -32,7 +32,7 @@ struct Puts<'s> {
 
 /// `None` unless the step is a batch that only puts items into one table, and that the helper `put_items` can send.
 ///
-/// Unlike [`Step::is_repeated_batch`], this need not exclude the step with the mark `is_check`. `body` passes that step
+/// Unlike `is_repeated_batch`, this need not exclude the step with the mark `is_check`. `body` passes that step
 /// straight to [`TestWriter::write_step`], so it never gets here.
 fn batch_of_puts(step: &Step) -> Option<Puts<'_>> {
     let needs_response = step.wants_error() || step.binds();
@@ -241,7 +241,7 @@ impl TestWriter<'_> {
                 self.write_call_with_fault(step, call.call);
             }
             Action::Call(_) | Action::Pages(_) => self.write_call(step),
-            // `crate::literal` has replaced rounds of generated writes, and loops, by plain steps.
+            // `lookback_sequence::literal` has replaced rounds of generated writes, and loops, by plain steps.
             Action::Round(_) | Action::Each(_) => unreachable!("a sequence is spelled out"),
         }
     }

@@ -12,7 +12,7 @@ use serde_json::{Map, Value};
 use super::layout::escaped;
 use super::loops::{self, Counter};
 use super::names::PythonNames;
-use crate::json::{Json, only_field, operator, repetition};
+use lookback_sequence::json::{Json, only_field, operator, repetition};
 use strings::{PART_CHARS_MAX, StringSum};
 
 /// The most bytes that are written as a literal. Each may take four characters, as in `\xff`.

@@ -14,8 +14,8 @@ use super::conditions::{self, IfAbsent};
 use super::shapes;
 use super::values::{joined, quoted};
 use super::writer::TestWriter;
-use crate::json::{any_string, operator};
-use crate::step::Step;
+use lookback_sequence::json::{any_string, operator};
+use lookback_sequence::step::Step;
 
 /// Whether a step demands something of its response that boto3 does not pass on.
 fn looks_at_wire(step: &Step) -> bool {

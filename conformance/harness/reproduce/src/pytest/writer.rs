@@ -13,10 +13,10 @@ use super::delays::THROTTLES;
 use super::layout;
 use super::names::PythonNames;
 use super::values::{Python, PythonEncoding, joined, quoted};
-use crate::json::segments;
-use crate::sequence::Sequence;
-use crate::step::{self, Action, Step};
 use crate::timing::PATIENCE_S;
+use lookback_sequence::json::segments;
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::{self, Action, Step};
 
 /// The setting by which boto3 returns times as the numbers that the service has sent, and not as `datetime`.
 pub const RAW_TIMES: &str = "raw_times";

@@ -6,8 +6,8 @@
 
 use super::service::Likeness;
 use super::{Failing, NotReproduced, ServiceUnderTest, Shrinker};
-use crate::sequence::Sequence;
-use crate::symptom::TrackedFailure;
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::symptom::TrackedFailure;
 
 /// How many failures a measurement waits for before shrinking. If no run passes meanwhile, the failure counts as
 /// reliable.

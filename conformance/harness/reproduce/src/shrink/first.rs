@@ -21,12 +21,12 @@ use lookback_findings::finding::StepKind;
 use super::service::Likeness;
 use super::{Failing, NotReproduced, ServiceUnderTest, Shrinker, chance};
 use crate::oracle::{self, Completed, Rejections};
-use crate::sequence::Sequence;
 use crate::start::{self, FinalCheck};
-use crate::step::{self, Step};
-use crate::subject::TrackedItem;
-use crate::symptom::TrackedFailure;
 use crate::{edit, field, tidy};
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::{self, Step};
+use lookback_sequence::subject::TrackedItem;
+use lookback_sequence::symptom::TrackedFailure;
 
 /// How often a sequence runs at most, each time without the steps that the service got wrong for unrelated reasons.
 const RERUNS_MAX: usize = 12;

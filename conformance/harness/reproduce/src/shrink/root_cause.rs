@@ -6,9 +6,10 @@
 
 use super::service::Likeness;
 use super::{Failing, ServiceUnderTest, Shrinker, first};
-use crate::sequence::Sequence;
-use crate::symptom::TrackedFailure;
-use crate::{literal, oracle, step};
+use crate::oracle;
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::symptom::TrackedFailure;
+use lookback_sequence::{literal, step};
 
 /// For each restored or imported table (a *copy*), a sequence of the steps up to its creation, followed by a Scan of
 /// its items. The expected items are still empty, for the model to fill in. A copy is left out if `sequence` already

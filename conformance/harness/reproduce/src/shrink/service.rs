@@ -12,9 +12,9 @@ use lookback_findings::margins::INDEX_WITHIN_S;
 use lookback_runner::run::CaseResult;
 
 use super::{Failing, NotReproduced, Shrinker};
-use crate::sequence::Sequence;
-use crate::step::{self, Access, Step};
-use crate::symptom::TrackedFailure;
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::{self, Access, Step};
+use lookback_sequence::symptom::TrackedFailure;
 
 /// The length of a shortened wait on a real clock. It is over a second, so that timestamps before and after it still
 /// differ.

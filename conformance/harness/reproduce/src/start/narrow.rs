@@ -11,8 +11,8 @@ use lookback_case_format::program::build;
 use lookback_findings::finding::{Finding, Harm, Insight, Kind, Place, Wanted};
 use serde_json::Value;
 
-use crate::json::{operator, segments};
-use crate::step::{self, Action, Step};
+use lookback_sequence::json::{operator, segments};
+use lookback_sequence::step::{self, Action, Step};
 
 /// A step that demands only what the finding is about.
 pub fn asserting_only(mut step: Step, finding: &Finding) -> Step {

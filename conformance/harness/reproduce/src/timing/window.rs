@@ -17,10 +17,10 @@ use lookback_findings::margins::WINDOW_WAITS_S;
 use lookback_runner::run::Verdict;
 use serde_json::json;
 
-use crate::json::Json;
-use crate::sequence::Sequence;
 use crate::shrink::{Limits, ServiceUnderTest};
-use crate::step::{self, Step, TABLE_PREFIX};
+use lookback_sequence::json::Json;
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::{self, Step, TABLE_PREFIX};
 
 const IS_ENABLED: &str = "/PointInTimeRecoverySpecification/PointInTimeRecoveryEnabled";
 

@@ -15,9 +15,9 @@ use lookback_command::counted;
 use lookback_findings::margins::DAY_S;
 
 use super::request::Trigger;
-use crate::json::Json;
 use crate::reproduction::Reproduction;
-use crate::step::{self, Step};
+use lookback_sequence::json::Json;
+use lookback_sequence::step::{self, Step};
 
 const HOUR_S: f64 = 3600.0;
 /// A reason names no more circumstances than this.

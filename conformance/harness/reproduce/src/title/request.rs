@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use crate::json::Json;
+use lookback_sequence::json::Json;
 
 /// The functions and the named operators of expressions.
 const FUNCTIONS: [&str; 10] = [

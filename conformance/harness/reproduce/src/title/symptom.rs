@@ -11,8 +11,8 @@ use lookback_findings::finding::{Got, Insight, Mismatch, RecoveryPath, Tier, Wan
 use lookback_findings::story;
 use lookback_findings::words;
 
-use crate::json::Json;
 use crate::reproduction::Reproduction;
+use lookback_sequence::json::Json;
 
 impl Reproduction {
     /// The first description that fits the failure. Several may fit, so the order matters: it goes from the cause of a

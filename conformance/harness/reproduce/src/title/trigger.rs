@@ -11,9 +11,9 @@ use lookback_findings::finding::Harm;
 use lookback_findings::margins::TRANSACTION_TOKEN_S;
 
 use super::request::Trigger;
-use crate::json::Json;
 use crate::reproduction::Reproduction;
-use crate::step::{self, Step};
+use lookback_sequence::json::Json;
+use lookback_sequence::step::{self, Step};
 
 /// The options of restores, exports and imports that the rest of a title does not imply.
 const OPTIONS: [&str; 8] = [

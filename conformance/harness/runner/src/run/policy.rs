@@ -12,7 +12,7 @@ pub struct Policy {
     pub repeats_unexplained_loss: bool,
     /// No further attempt is made that could only say whose fault wrong items are.
     pub spares_blame: bool,
-    /// Every field of a recovery is [compared](lookback_differential::fields) with the reference model's, in the
+    /// Every field of a recovery is [compared](lookback_differential_fields::fields) with the reference model's, in the
     /// programs that allow it.
     pub compares_fields: bool,
     /// The trail of a program that comes to its end has its variables.

@@ -4,7 +4,7 @@
 use std::fmt::Debug;
 
 use lookback_check::report::Report;
-use lookback_explore::judge::items::known::{KnownCauses, Matchers};
+use lookback_differential_items::known::{KnownCauses, Matchers};
 use lookback_explore::report as explore_report;
 use lookback_stored_files::expectations::Expectations;
 use lookback_stored_files::resume::state::RunProgress;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, LazyLock};
 
 use lookback_client::Target;
-use lookback_explore::judge::items::ServicePair;
+use lookback_differential_items::ServicePair;
 use lookback_explore::run::TargetFactory;
 use lookback_explore::search::items::explore;
 use lookback_explore::settings::{CampaignControl, ItemSettings};

@@ -15,7 +15,8 @@ use std::collections::BTreeSet;
 use lookback_case_format::case::Case;
 use lookback_case_format::program::{Action, GENERATED};
 use lookback_findings::finding::RecoveryPath;
-use lookback_machine::{Feature, OrdinaryPlan, RateKind};
+use lookback_generator::{OrdinaryPlan, RateKind};
+use lookback_machine::Feature;
 
 use super::rates::{self, RatePlan};
 

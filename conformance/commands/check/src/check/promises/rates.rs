@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use lookback_case_format::case::Case;
 use lookback_case_format::case::rates::tests_full_rates;
-use lookback_machine::{Feature, RateKind, rate_program};
+use lookback_generator::{RateKind, rate_program};
+use lookback_machine::Feature;
 use lookback_runner::run::{CaseResult, Verdict};
 
 use super::Promise;

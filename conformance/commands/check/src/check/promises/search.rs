@@ -14,7 +14,8 @@ use futures::future::{join, maybe_done, select};
 use lookback_case_format::case::Case;
 use lookback_findings::finding::{Findings, RecoveryPath};
 use lookback_findings::verdict::reason::ReasonKind;
-use lookback_machine::{Feature, OrdinaryPlan, RateKind};
+use lookback_generator::{OrdinaryPlan, RateKind};
+use lookback_machine::Feature;
 use lookback_runner::run::{CaseResult, TargetLost, Verdict};
 use tokio::time::timeout;
 

@@ -18,8 +18,8 @@ use lookback_case_format::case::rates::sends_load;
 use lookback_client::Target;
 use lookback_engine::pool::{Pool, TargetFactory};
 use lookback_engine::{Engine, RerunPolicy};
+use lookback_generator::RateKind;
 use lookback_in_process::model::Model;
-use lookback_machine::RateKind;
 use lookback_runner::run::{CaseResult, Options, TargetLost, Verdict};
 use lookback_setup::setup::TargetSetup;
 

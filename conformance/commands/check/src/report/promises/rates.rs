@@ -6,7 +6,7 @@
 use lookback_case_format::case::Case;
 use lookback_findings::finding::{Finding, Place, Verdict};
 use lookback_findings::words;
-use lookback_machine::RateKind;
+use lookback_generator::RateKind;
 
 use super::{Answer, PromiseRow, breach, other_defect};
 use crate::check::promises::rates::about;

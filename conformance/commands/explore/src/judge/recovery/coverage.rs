@@ -20,7 +20,7 @@ use lookback_runner::run::Verdict;
 
 use super::RecoverySummary;
 use crate::run::recovery::{Execution, explanation};
-use crate::settings::FailingCauses;
+use lookback_stored_files::expectations::FailingCauses;
 
 /// The verdict and its reason for each probe that did not pass.
 #[derive(Default)]

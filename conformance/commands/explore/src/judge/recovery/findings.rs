@@ -20,7 +20,7 @@ use super::FailureGroup;
 use super::differences::of_literal_items;
 use super::failed_step::FailedStep;
 use crate::run::recovery::Execution;
-use crate::settings::FailingCauses;
+use lookback_stored_files::expectations::FailingCauses;
 
 /// How many of the service's last output lines are shown with an outage.
 const OUTPUT_LINES: usize = 3;

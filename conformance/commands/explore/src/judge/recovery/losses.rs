@@ -8,7 +8,7 @@ use lookback_findings::verdict::SeenLoss;
 use lookback_reporting::losses::{LossRecord, Losses};
 
 use super::{FailureGroup, RecoverySummary};
-use crate::settings::FailingCauses;
+use lookback_stored_files::expectations::FailingCauses;
 
 impl FailureGroup {
     /// Whether it fails the run, or the expectations list it. Only then can it stand for a loss.

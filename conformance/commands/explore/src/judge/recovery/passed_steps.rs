@@ -9,7 +9,7 @@ use lookback_engine::Explanation;
 
 use super::FailureGroup;
 use crate::run::recovery::Execution;
-use crate::settings::FailingCauses;
+use lookback_stored_files::expectations::FailingCauses;
 
 /// The record of a program has one of these marks for each step, up to the last that has passed.
 const PASSED: char = '.';

@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use super::failed_step::LIVE_TABLE;
 use super::{FailureGroup, RecoverySummary};
 use crate::run::recovery::Execution;
-use crate::settings::FailingCauses;
+use lookback_stored_files::expectations::FailingCauses;
 
 /// The recoveries of one path that were judged, or the reads of live tables.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

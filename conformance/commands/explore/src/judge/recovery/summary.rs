@@ -27,8 +27,9 @@ use serde::{Deserialize, Serialize};
 
 use super::PathCounts;
 use crate::draw::Drawn;
-use crate::judge::items::results::ItemReport;
-use crate::settings::{FailingCauses, Support};
+use crate::settings::Support;
+use lookback_differential_items::results::ItemReport;
+use lookback_stored_files::expectations::FailingCauses;
 
 /// The maximum number of words of a cause that go into its file name.
 const FILE_NAME_WORDS_MAX: usize = 10;

@@ -12,14 +12,14 @@ use lookback_reproduce::{NotReproduced, Reproduction, TEST_RUNS_MIN, TimesOfDay,
 use lookback_runner::run::{CaseResult, Verdict};
 
 use super::selection::UnshrunkFinding;
-use crate::judge::items::ServicePair;
-use crate::judge::items::results::CauseReport;
 use crate::run::Explorer;
 use crate::run::recovery::model_failure;
 use crate::save::{Drafts, FailingProgram, ShrinkProgress};
 use crate::settings::ItemSettings;
 use crate::shrink::assertion::Gaps;
 use crate::shrink::{ShrunkItemProgram, shrink, shrink_until};
+use lookback_differential_items::ServicePair;
+use lookback_differential_items::results::CauseReport;
 
 /// The result of shrinking a finding.
 pub(super) enum Shrinking {

@@ -19,8 +19,8 @@ use super::shrinking::Shrinking;
 use crate::judge::exploration::Exploration;
 use crate::save::drafts::Stored;
 use crate::save::{Drafts, FailingProgram, SaveEvent, SaveOptions, SaveOutcome, internal_error};
-use crate::settings::FailingCauses;
 use crate::shrink::{ShrunkItemProgram, case_file};
+use lookback_stored_files::expectations::FailingCauses;
 
 pub(super) struct CaseWriter<'w> {
     pub run: &'w Exploration,

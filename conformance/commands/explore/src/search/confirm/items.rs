@@ -9,12 +9,12 @@
 
 use lookback_traffic::program::Program;
 
-use crate::judge::items::ServicePair;
-use crate::judge::items::difference::DifferenceKind;
-use crate::judge::items::execute::{DifferingStep, ProgramResult};
-use crate::judge::items::results::CampaignResult;
-use crate::run::side::WAIT_MAX;
 use crate::settings::CampaignControl;
+use lookback_differential_items::ServicePair;
+use lookback_differential_items::difference::DifferenceKind;
+use lookback_differential_items::execute::{DifferingStep, ProgramResult};
+use lookback_differential_items::results::CampaignResult;
+use lookback_differential_items::side::WAIT_MAX;
 
 /// Examines the differences of one program.
 pub(in crate::search) struct Examiner<'a> {

@@ -11,7 +11,7 @@ use lookback_case_format::bind::text::{Piece, pieces};
 use serde_json::{Value, json};
 
 use super::plain_values_like;
-use crate::json::{child, only_field, repetition};
+use lookback_sequence::json::{child, only_field, repetition};
 
 /// A text with more bytes than this is *long*. One of its variants is a filler that is repeated to about the same
 /// length.

@@ -4,7 +4,7 @@
 //! For the field `TableStatus` of `Table`, the value is `response["Table"].get("TableStatus")`. If the condition must
 //! not raise an exception, it is `response.get("Table", {}).get("TableStatus")`.
 
-use crate::step::Step;
+use lookback_sequence::step::Step;
 
 /// What a condition does if a field on the way to its part is absent.
 #[derive(Clone, Copy, PartialEq)]

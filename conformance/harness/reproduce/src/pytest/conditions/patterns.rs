@@ -12,8 +12,8 @@
 use serde_json::{Value, json};
 
 use super::{IfAbsent, ResponsePart, all_of, any_of, negation};
-use crate::json::{Json, operator};
 use crate::pytest::values::{Python, PythonEncoding, joined};
+use lookback_sequence::json::{Json, operator};
 
 fn has_length(list: &ResponsePart, length: usize) -> String {
     format!("len({}) == {length}", list.value_or("[]"))

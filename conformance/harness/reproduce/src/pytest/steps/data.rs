@@ -12,10 +12,10 @@ use lookback_findings::margins::INDEX_WITHIN_S;
 use serde_json::Value;
 
 use super::TestWriter;
-use crate::json::{Json, any_string};
 use crate::pytest::values::{Python, PythonEncoding};
-use crate::source::FLUSH;
-use crate::step::{self, ItemLists, Step};
+use lookback_sequence::json::{Json, any_string};
+use lookback_sequence::source::FLUSH;
+use lookback_sequence::step::{self, ItemLists, Step};
 
 /// If both sides of a comparison together are longer, the expected list gets a variable, so that the assertion is not
 /// wrapped.

@@ -10,9 +10,9 @@ use lookback_findings::margins::{DAY_S, LAG_WAIT_S};
 
 use super::TestWriter;
 use crate::pytest::values::quoted;
-use crate::sequence::Sequence;
-use crate::step::Step;
 use crate::timing;
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::Step;
 
 const MINUTE_S: f64 = 60.0;
 const HOUR_S: f64 = 60.0 * MINUTE_S;

@@ -8,7 +8,7 @@ use lookback_client::s3::Buckets;
 use lookback_client::time_limit::GIVEN_UP;
 use lookback_client::wait::Wait;
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
-use lookback_differential::fields::LiveService;
+use lookback_differential_fields::fields::LiveService;
 use lookback_findings::verdict::reason::Prerequisite;
 use lookback_judge::journal::{Fact, Stop};
 use lookback_launch::started::Instance;

@@ -1,6 +1,6 @@
 //! What watches a running case, apart from the expectations of its steps.
 
-use lookback_differential::fields::Shadow;
+use lookback_differential_fields::fields::Shadow;
 use lookback_findings::finding::StepId;
 use lookback_judge::journal::Fact;
 use lookback_judge::transcript::Transcript;

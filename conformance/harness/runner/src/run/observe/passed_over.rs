@@ -24,7 +24,7 @@ use lookback_client::Operation::{
     self, DescribeBackup, DescribeContinuousBackups, DescribeExport, DescribeImport, DescribeTable,
 };
 use lookback_client::Request;
-use lookback_differential::fields::description::source_table;
+use lookback_differential_fields::fields::description::source_table;
 use lookback_findings::finding::{Finding, Got, Wanted};
 use lookback_findings::json::Json;
 use lookback_judge::journal::Stop;

@@ -12,7 +12,7 @@
 //! | DeleteTable | reject a restore to that name with TableAlreadyExistsException | 60 s |
 //! | UpdateContinuousBackups | describe the earlier settings | 10 s |
 //! | a new backup, export or import, or DeleteBackup | return the earlier listing, or describe the backup as DELETED | 10 s |
-//! | a write | return [earlier states](lookback_differential::stale) of items to an eventually consistent read | 30 s |
+//! | a write | return [earlier states](lookback_differential_fields::stale) of items to an eventually consistent read | 30 s |
 //!
 //! If `--max-wait` is shorter than such a delay, the case is indeterminate.
 
@@ -25,7 +25,7 @@ use lookback_client::Operation::{
     UntagResource, UpdateContinuousBackups, UpdateTable,
 };
 use lookback_client::Request;
-use lookback_differential::stale::{Change, ItemStates, is_eventually_consistent};
+use lookback_differential_fields::stale::{Change, ItemStates, is_eventually_consistent};
 use lookback_findings::finding::{Finding, Got, Wanted};
 use lookback_findings::json::Json;
 use lookback_findings::margins::INDEX_WITHIN_S;

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use lookback_client::wait::Wait;
 use lookback_client::wait::grace::{Awaited, GRACE, SHORT_GRACE};
-use lookback_differential::stale::is_eventually_consistent;
+use lookback_differential_fields::stale::is_eventually_consistent;
 
 use super::filling::read_index;
 use super::poll::{STUCK_POLLS_MAX, is_pending};

@@ -20,7 +20,7 @@ pub struct CitedRelations<'a> {
 }
 
 impl<'a> CitedRelations<'a> {
-    /// `has_shadow` says that all its fields are [compared](lookback_differential::fields) anyway.
+    /// `has_shadow` says that all its fields are [compared](lookback_differential_fields::fields) anyway.
     pub fn of(program: &'a Program, prefix: &str, has_shadow: bool) -> Self {
         // A case is as strong as its first clause, so a weak clause counts only there.
         let counts =

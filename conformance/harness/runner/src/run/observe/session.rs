@@ -4,7 +4,7 @@ use lookback_case_format::bind::Bindings;
 use lookback_case_format::pattern::difference::shortened;
 use lookback_client::Caller;
 use lookback_client::Operation;
-use lookback_differential::fields::FieldComparison;
+use lookback_differential_fields::fields::FieldComparison;
 use lookback_findings::finding::{Finding, Findings, Got, StepId, Wanted};
 use lookback_findings::verdict::trail::CheckSubject;
 use lookback_judge::journal::{Fact, Stop, Weight};

@@ -138,7 +138,7 @@ pub(super) async fn read_export(
             "files": entries.as_ref().map(|entries| sum(entries, "itemCount")),
             "data": sum(&data_files, "items"),
         },
-        "times": lookback_differential::fields::times_of(parsed.as_ref()),
+        "times": lookback_differential_fields::fields::times_of(parsed.as_ref()),
         "wrong": inconsistencies,
     }))
 }

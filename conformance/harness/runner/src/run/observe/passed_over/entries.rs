@@ -7,7 +7,7 @@
 use lookback_client::Input;
 use lookback_client::Operation::{self, ListBackups, ListContributorInsights, ListExports, ListImports, ListTables};
 use lookback_client::body::table_name;
-use lookback_differential::fields::description::source_table;
+use lookback_differential_fields::fields::description::source_table;
 use lookback_findings::finding::{Finding, Got, Wanted};
 use lookback_findings::json::Json;
 use serde_json::Value;

@@ -1,4 +1,4 @@
-//! Finds the states that a table has had, as [`lookback_differential::stale`] does for items: a new model replays its
+//! Finds the states that a table has had, as [`lookback_differential_fields::stale`] does for items: a new model replays its
 //! changes, and is read after each.
 //!
 //! That model takes the longest time for everything, so that it also shows the states in between.
@@ -11,7 +11,7 @@ use lookback_client::Operation::{
     self, CreateTable, DeleteBackup, ImportTable, RestoreTableFromBackup, RestoreTableToPointInTime,
 };
 use lookback_client::{Caller, Request, Target};
-use lookback_differential::fields::description::{arn_of, changed_table, description, identities_of};
+use lookback_differential_fields::fields::description::{arn_of, changed_table, description, identities_of};
 use lookback_findings::json::Json;
 use lookback_in_process::model::Model;
 use lookback_reference::{Choices, Settings};

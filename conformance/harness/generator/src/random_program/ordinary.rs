@@ -1,0 +1,223 @@
+//! Generates *ordinary* programs, which do what an everyday application does, and assert nothing but its recoveries.
+//! `check` decides the promises by them. The entry point is [`OrdinaryPlan::script`].
+//!
+//! Their goals are pairs: each of the `events` with each path. The events are shuffled by the seed and dealt to the
+//! programs, so that every seed reaches every pair, but in other company. Each [`Shift`] of programs gets all events:
+//!
+//! | module | what it has |
+//! | --- | --- |
+//! | `events`, `window` | whatever can lie between a write and its recovery |
+//! | `lives` | the round that takes an event through every path, and the ways in which one table follows another |
+//! | `writes` | the kinds of write |
+//! | `captures` | the states that are recovered, their recoveries, and the waits |
+//! | `aftermath` | what becomes of the backups of deleted tables |
+//! | `one_round` | the history for a service that is as slow as DynamoDB |
+//! | `scenes` | the last programs, which have much of one thing in place of events |
+
+mod aftermath;
+mod captures;
+mod events;
+mod jobs;
+mod lives;
+mod one_round;
+mod scenes;
+mod window;
+mod writes;
+
+use std::collections::BTreeSet;
+
+use lookback_case_format::program::DAY_S;
+use lookback_traffic::rng::SeededRng;
+
+use super::Draw;
+use super::world::World;
+use events::{EVENTS, Event};
+use lives::SUCCESSIONS;
+use lookback_machine::machine::{Machine, Purpose};
+use lookback_machine::random::Random;
+use lookback_machine::state::MachineState;
+use lookback_machine::time::BAND_S;
+use lookback_machine::{Feature, Known, Script};
+use scenes::SCENES;
+
+/// Some programs that share the events among them.
+struct Shift {
+    program_count: u64,
+    /// How many tables follow each other in each program.
+    life_count: usize,
+    /// How often each event is dealt.
+    deck_count: usize,
+    /// The paths that they keep off. What one path stores can hide a defect of another.
+    avoids: &'static [Feature],
+}
+
+const SHIFTS: [Shift; 3] = [
+    // Each event meets a new table, and a successor.
+    Shift { program_count: 14, life_count: 2, deck_count: 2, avoids: &[] },
+    Shift {
+        program_count: 3,
+        life_count: 3,
+        deck_count: 1,
+        avoids: &[Feature::PointInTime, Feature::Exports, Feature::SystemBackups, Feature::RecoveryPeriods],
+    },
+    Shift { program_count: 5, life_count: 3, deck_count: 1, avoids: &[Feature::Backups] },
+];
+
+/// The seed shifts the turns that programs take at key types and settings by less than this.
+const ROTATION_COUNT: u64 = 1_000;
+
+const PATHS: [Feature; 4] = [Feature::Backups, Feature::SystemBackups, Feature::PointInTime, Feature::Exports];
+
+/// What is known of an ordinary program before it is drawn.
+#[derive(Clone, Debug)]
+pub struct OrdinaryPlan {
+    pub seed: u64,
+    /// Below [`Self::COUNT`].
+    pub number: u64,
+    /// The features that it may use.
+    ///
+    /// Each of [`Feature::Backups`], [`Feature::SystemBackups`], [`Feature::PointInTime`] and [`Feature::Exports`]
+    /// stands for its path alone here, whatever [`Feature::needs`] says. To keep a program off a path, remove that one
+    /// feature, and keep those that need it. For example, with `Exports` and without `PointInTime`, it turns recovery
+    /// on and exports, but restores no time.
+    pub features: BTreeSet<Feature>,
+    /// The limit on the total of its waits. `None` on a movable clock.
+    pub wait_s_max: Option<i64>,
+}
+
+impl OrdinaryPlan {
+    /// How many programs a run has, numbered from 0. Together they reach every pair.
+    pub const COUNT: u64 = Self::WITH_EVENTS_COUNT + SCENES.len() as u64;
+
+    /// How many of them have events. They come first.
+    pub(super) const WITH_EVENTS_COUNT: u64 = {
+        let [first, second, third] = &SHIFTS;
+        first.program_count + second.program_count + third.program_count
+    };
+
+    /// The features that such programs can use, each after those that it needs. On a real clock, they also gain from
+    /// [`Feature::NoLag`], if the caller knows that the service has it.
+    pub fn features() -> impl Iterator<Item = Feature> {
+        let unused = [
+            Feature::DeletionProtection,
+            Feature::OpenPeriods,
+            Feature::FilteredExports,
+            Feature::IonImports,
+            Feature::CsvImports,
+            Feature::ZstdImports,
+            Feature::ImportOptions,
+            Feature::GzipMembers,
+            Feature::ZstdFrames,
+        ];
+        let used = Feature::all().filter(move |feature| !unused.contains(feature));
+        used.chain(Feature::OF_SETTINGS).chain([Feature::ArnsOfWholeTables, Feature::Statements])
+    }
+
+    /// Draws the program. It depends on nothing but the plan. It has no steps if the plan leaves it nothing to do.
+    pub fn script(&self) -> Script {
+        let (shift, position) = self.place();
+        let mut state = MachineState::new(self.features.iter().copied());
+        state.wait_s_left = self.wait_s_max;
+        let is_avoided = |feature: &Feature| shift.is_some_and(|it| it.avoids.contains(feature));
+        let is_usable = |it: &Feature| *it == Feature::NoLag || Self::features().any(|own| own == *it);
+        state.features.retain(|it| is_usable(it) && !is_avoided(it));
+        // A real clock allows one capture for each program, which those of the first shift make best use of.
+        let lacks_time = self.wait_s_max.is_some() && position != self.number;
+        // Such a shift would only repeat the first one.
+        let avoids_nothing = shift.is_some_and(|it| !it.avoids.is_empty())
+            && PATHS.iter().all(|path| !(is_avoided(path) && self.features.contains(path)));
+        if lacks_time || avoids_nothing || !PATHS.into_iter().any(|path| state.has(path)) {
+            return Script::default();
+        }
+
+        let mut rng = SeededRng::new(self.seed, self.number);
+        let time_of_day_s = u32::try_from(rng.below(DAY_S.into())).ok();
+        let world = World::everyday(&mut rng, self.seed % ROTATION_COUNT + self.number);
+        let mut draw = Draw::in_world(rng, world, Machine::new(Purpose::Ordinary, state));
+        match shift {
+            None => SCENES.get(position as usize).known("a scene")(&mut draw),
+            Some(shift) if draw.is_on_slow_service() => {
+                draw.live_for_one_round_of_jobs(&self.lives(shift, position), position % 2 == 1);
+            }
+            Some(shift) if self.wait_s_max.is_some() => {
+                draw.live_around_one_capture(&self.lives(shift, position));
+            }
+            Some(shift) => {
+                let first_succession = self.seed.wrapping_add(position) % SUCCESSIONS.len() as u64;
+                draw.live_in_succession(&self.lives(shift, position), first_succession as usize);
+            }
+        }
+        let mut script = draw.machine.into_script();
+        script.program.circumstances.time_of_day_s = time_of_day_s;
+        script
+    }
+
+    /// The program's shift and its position in that, or `None` and its position among the scenes.
+    fn place(&self) -> (Option<&'static Shift>, u64) {
+        let mut position = self.number;
+        for shift in &SHIFTS {
+            if position < shift.program_count {
+                return (Some(shift), position);
+            }
+            position -= shift.program_count;
+        }
+        (None, position)
+    }
+
+    /// The events of each life of the program at this position of its shift.
+    fn lives(&self, shift: &Shift, position: u64) -> Vec<Vec<Event>> {
+        // All programs of a shift have to shuffle alike, and not as any program draws.
+        let first_number = self.number - position;
+        let mut rng = SeededRng::new(!self.seed, first_number);
+        let mut lives = Vec::new();
+        for _ in 0..shift.deck_count {
+            let deck = rng.shuffled(EVENTS.to_vec()).into_iter();
+            let hand: Vec<Event> = deck.skip(position as usize).step_by(shift.program_count as usize).collect();
+            let per_life = hand.len().div_ceil(shift.life_count / shift.deck_count);
+            lives.extend(hand.chunks(per_life).map(<[Event]>::to_vec));
+        }
+        lives
+    }
+}
+
+impl Draw {
+    fn live_in_succession(&mut self, lives: &[Vec<Event>], first_succession: usize) {
+        let mut successions = SUCCESSIONS.into_iter().cycle().skip(first_succession).step_by(3);
+        let mut table = self.begin_first_life();
+        for (position, events) in lives.iter().enumerate() {
+            if position > 0 {
+                table = self.succeed(table, successions.next().known("a succession"));
+            }
+            self.live_through(table, events);
+        }
+        self.draw_aftermath(table);
+    }
+
+    /// On a real clock, the events of the first life come before the only capture, and the others after it. No event
+    /// gets time to wait.
+    fn live_around_one_capture(&mut self, lives: &[Vec<Event>]) {
+        let total_s = self.state().wait_s_left.known("the time for waits");
+        let for_capture_s = total_s.min(2 * BAND_S);
+        self.machine.state.spend_wait_time(total_s);
+        let table = self.begin_first_life();
+        let mut capture = None;
+        for (position, events) in lives.iter().enumerate() {
+            if position == 1 {
+                self.machine.state.refund_wait_time(for_capture_s);
+                capture = self.capture(table);
+            }
+            for event in events {
+                self.write_any_kind(table);
+                if event.needs.is_none_or(|feature| self.has(feature)) {
+                    (event.draw)(self, table);
+                }
+            }
+            self.write_any_kind(table);
+        }
+        self.machine.state.refund_wait_time(total_s - for_capture_s);
+        if let Some(capture) = capture {
+            self.recover_capture(capture);
+        }
+        self.draw_aftermath(table);
+    }
+}

@@ -1,0 +1,61 @@
+//! The history for a service that is as slow as DynamoDB. A restore takes it up to 13 minutes, so all jobs start
+//! together, at the end.
+
+use super::events::Event;
+use crate::random_program::Draw;
+use lookback_machine::operation::Operation::{self, Await, DeleteTable, Wait};
+use lookback_machine::operation::{ExportScope, RestoreSource};
+use lookback_machine::time::{BAND_S, LAG_WAIT_S};
+use lookback_machine::{Feature, Known};
+
+/// The minute on either side of the capture, and the wait until its time is restorable.
+const WAITS_S: i64 = 2 * BAND_S + LAG_WAIT_S;
+
+impl Draw {
+    /// Whether the latest restorable time lags on a real clock, and the run has time to wait for it.
+    pub(super) fn is_on_slow_service(&self) -> bool {
+        self.state().has_real_clock() && self.state().can_wait(WAITS_S) && !self.has(Feature::NoLag)
+    }
+
+    /// Takes two tables through the events that need no job, around one capture of both. One table is then deleted and
+    /// comes back from its backups, while the other is restored and exported as of the capture.
+    pub(super) fn live_for_one_round_of_jobs(&mut self, lives: &[Vec<Event>], deletes_first: bool) {
+        // Counted as spent for now, so that nothing else uses it.
+        let total_s = self.state().wait_s_left.known("the time for waits");
+        self.machine.state.spend_wait_time(total_s);
+        let first = self.begin_first_life();
+        let second = self.neighbour_of(first).known("a neighbour");
+        self.turn_recovery_on(second);
+        let (deleted, kept) = if deletes_first { (first, second) } else { (second, first) };
+        let mut captures = Vec::new();
+        for (position, events) in lives.iter().enumerate() {
+            if position == 1 {
+                self.machine.state.refund_wait_time(2 * BAND_S);
+                captures = self.capture_together([deleted, kept]);
+            }
+            for event in events.iter().filter(|it| it.is_quick) {
+                self.write_any_kind(first);
+                if event.needs.is_none_or(|feature| self.has(feature)) {
+                    (event.draw)(self, first);
+                }
+            }
+            self.write_any_kind(first);
+            self.write_any_kind(second);
+        }
+        self.machine.state.refund_wait_time(total_s - 2 * BAND_S);
+        self.unprotect(deleted);
+        self.apply_all([Wait(BAND_S), DeleteTable(deleted)]);
+        self.look_for_backups();
+
+        for capture in captures {
+            if capture.table == kept {
+                self.start_recoveries(capture);
+                self.start_export_of(kept, ExportScope::Present);
+            } else {
+                let backups = capture.backup.into_iter().chain(self.state().system_backups());
+                self.apply_all(backups.map(|it| Operation::restore(RestoreSource::Backup(it))));
+            }
+        }
+        self.apply(Await);
+    }
+}
