@@ -23,7 +23,7 @@
 //! Modules: `runtime` wraps madsim; `storage` drives the Raft library; `partition` and `control` are the replicated
 //! state machines; `archive` and `jobs` implement backup and restore; `router` serves clients; `fault` injects faults;
 //! `bugs` lists the planted bugs.
-
+#![allow(clippy::indexing_slicing, reason = "it makes its own indexes, so a wrong one is a bug")]
 // This crate is empty where madsim does not compile, and in a build outside the checkout that lacks `--cfg madsim`.
 #![cfg(all(madsim, unix))]
 

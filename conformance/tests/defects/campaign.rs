@@ -3,9 +3,9 @@
 use std::sync::LazyLock;
 
 use crate::defect::{self, Change, Defect};
+use crate::failure_reports::hides_culprit;
 use crate::judge::{Judge, Verdict, in_parallel};
 use crate::log::Log;
-use crate::stories::hides_culprit;
 use crate::trial;
 
 /// The sample has the cases about the members of item operations, and the item programs of so many steps.
@@ -52,7 +52,7 @@ pub struct Outcome {
 }
 
 impl Outcome {
-    /// Whether the story of either judge does not show the culprit.
+    /// Whether the failure report of either judge does not show the culprit.
     pub fn has_unclear_story(&self) -> bool {
         hides_culprit(&self.defect, &self.catalogue) || hides_culprit(&self.defect, &self.explore)
     }

@@ -49,20 +49,20 @@ pub enum Verdict {
 }
 
 impl Verdict {
-    pub fn story(&self) -> Option<&str> {
+    pub fn failure_report(&self) -> Option<&str> {
         match self {
-            Self::Found(story) => Some(story),
+            Self::Found(failure_report) => Some(failure_report),
             Self::NotMet | Self::Missed => None,
         }
     }
 
     pub fn is_found(&self) -> bool {
-        self.story().is_some()
+        self.failure_report().is_some()
     }
 
-    /// The ids of the rules that its story cites.
+    /// The ids of the rules that its failure report cites.
     pub fn rules(&self) -> Vec<&str> {
-        let ids = RULE_ID.find_iter(self.story().unwrap_or_default()).map(|it| it.as_str());
+        let ids = RULE_ID.find_iter(self.failure_report().unwrap_or_default()).map(|it| it.as_str());
         ids.filter(|it| corpus().clauses.contains_key(*it)).collect()
     }
 }
@@ -102,11 +102,11 @@ impl Judge {
         let Some(users) = self.users.get(defect) else {
             return Verdict::NotMet;
         };
-        let story = self
+        let failure_report = self
             .story_of_short_run(defect, users)
             .or_else(|| self.story_of_item_step(defect, users))
             .or_else(|| self.story_of_whole_run(defect, users));
-        story.map_or(Verdict::Missed, Verdict::Found)
+        failure_report.map_or(Verdict::Missed, Verdict::Found)
     }
 
     /// Programs are long, and compare each response as it comes. So the beginning of one is usually enough.
@@ -157,11 +157,11 @@ impl Judge {
     fn story_of_whole_run(&self, defect: &Defect, users: &[User]) -> Option<String> {
         let mut budget = if defect.change.shows_at_once() { COST_MAX_IF_SHOWN_AT_ONCE } else { COST_MAX };
         for user in self.by_likelihood(defect, users) {
-            let story = self.run(defect, user, usize::MAX);
+            let failure_report = self.run(defect, user, usize::MAX);
             // One large case must not use up the budget of the others.
             budget = budget.saturating_sub(user.cost.min(COST_MAX_IF_SHOWN_AT_ONCE / 2));
-            if story.is_some() || budget == 0 {
-                return story;
+            if failure_report.is_some() || budget == 0 {
+                return failure_report;
             }
         }
         None
@@ -171,7 +171,7 @@ impl Judge {
         let trial = &self.trials[user.trial_index];
         let conditions = conditions(defect, calls_max);
         let target = services(trial, defect, &conditions, Strikes::new(When::Always));
-        trial.story(target, conditions)
+        trial.failure_report(target, conditions)
     }
 }
 
@@ -206,8 +206,8 @@ fn usage_of(trial: &Trial) -> Usage {
     let runner = is_recovery.then(|| conditions.shared.clone());
     let (models, noted) = (trial.models(None), usage.clone());
     let target = move || Arc::new(Observed { model: models(), usage: noted.clone(), runner: runner.clone() }) as _;
-    if let Some(story) = trial.story(Arc::new(target), conditions) {
-        panic!("the correct model fails:\n{story}");
+    if let Some(failure_report) = trial.failure_report(Arc::new(target), conditions) {
+        panic!("the correct model fails:\n{failure_report}");
     }
     std::mem::take(&mut *usage.lock().unwrap())
 }

@@ -12,11 +12,11 @@
 //! | `campaign`, `log` | give the defects to both judges, and keep the verdicts |
 //! | `occasion`, `variants` | let them strike only once, or only beside another table, which must not pass either |
 //! | `earlier` | says whether such a response shows an earlier state, which is lawful |
-//! | `stories` | says whether the report of a defect shows what that has touched |
+//! | `failure_reports` | says whether the report of a defect shows what that has touched |
 //! | `survivors`, `score` | compare the outcomes with the list of survivors, and with `docs/results.md` |
 //!
 //! A small sample runs by default, and `-- --ignored` runs the one of `docs/results.md`. `ONLY='drops Query .*'` runs
-//! the defects that match instead, and `ONLY='.*'` all. That leaves each verdict with its story in
+//! the defects that match instead, and `ONLY='.*'` all. That leaves each verdict with its failure report in
 //! `target/tmp/defects.jsonl`. After a repair, `AGAIN='catalogue drops Query .*'` judges only some defects again, and
 //! takes the other verdicts from there.
 #![cfg(test)]
@@ -25,6 +25,7 @@ mod campaign;
 mod defect;
 mod durable;
 mod earlier;
+mod failure_reports;
 mod judge;
 mod log;
 mod members;
@@ -32,7 +33,6 @@ mod occasion;
 mod restarted;
 mod score;
 mod service;
-mod stories;
 mod survivors;
 mod trial;
 mod variants;

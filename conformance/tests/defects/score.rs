@@ -2,8 +2,8 @@
 
 use crate::campaign::Outcome;
 use crate::defect::{self, Change, Defect};
+use crate::failure_reports::hides_culprit;
 use crate::judge::Verdict;
-use crate::stories::hides_culprit;
 use crate::survivors::{Claim, is_listed};
 
 const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/results.md");
@@ -73,8 +73,8 @@ impl Row {
     }
 }
 
-/// How the stories of one judge cite rules. An ignored member or a forgotten change shows in another call, which has a
-/// rule of its own, so those are left out.
+/// How the failure reports of one judge cite rules. An ignored member or a forgotten change shows in another call,
+/// which has a rule of its own, so those are left out.
 fn citations(outcomes: &[Outcome], verdict_of: fn(&Outcome) -> &Verdict) -> String {
     let mut right_count = 0;
     let mut none_count = 0;
@@ -96,8 +96,8 @@ fn citations(outcomes: &[Outcome], verdict_of: fn(&Outcome) -> &Verdict) -> Stri
     format!("the rule of the defect's row for {right_count}, no rule for {none_count}, and another for {other_count}")
 }
 
-/// How many of the stories of both judges show their culprits.
-fn stories(outcomes: &[Outcome]) -> String {
+/// How many of the failure reports of both judges show their culprits.
+fn failure_reports(outcomes: &[Outcome]) -> String {
     let mut story_count = 0;
     let mut unclear_count = 0;
     for outcome in outcomes {
@@ -137,7 +137,7 @@ pub fn block(outcomes: &[Outcome]) -> String {
         percent(total.found_by_explore, total.with_effect),
         citations(outcomes, |it| &it.catalogue),
         citations(outcomes, |it| &it.explore),
-        stories(outcomes),
+        failure_reports(outcomes),
     );
     block
 }

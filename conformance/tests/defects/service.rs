@@ -110,7 +110,7 @@ pub fn other_error(name: &str) -> ErrorCode {
     ErrorCode::ValidationException
 }
 
-/// Its message does not name the member, so a story that does so has found that out.
+/// Its message does not name the member, so a failure report that does so has found that out.
 fn rejection() -> RawAnswer {
     let code = ErrorCode::ValidationException;
     let body = json!({ "__type": code.wire_type(), "message": "One or more parameter values were invalid" });

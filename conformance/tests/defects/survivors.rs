@@ -20,7 +20,7 @@ pub enum Claim {
     CatalogueMisses,
     /// Although its programs meet the defect.
     ExploreMisses,
-    /// It is found, but a story does not show its operation or its member.
+    /// It is found, but a failure report does not show its operation or its member.
     StoryHides,
 }
 

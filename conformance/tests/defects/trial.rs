@@ -171,29 +171,29 @@ impl Trial {
             Self::Recovery { run, program, .. } => (run, block_on(run.confirm_recovery(program, target)).unwrap()),
         };
         // One program alone leaves most of a run unjudged, so its status is never 0.
-        run.stories(&exploration, corpus()).is_none()
+        run.failure_reports(&exploration, corpus()).is_none()
     }
 
     /// What the command prints about its failure; `None` unless the command fails.
-    pub fn story(&self, target: TargetFactory, conditions: Conditions) -> Option<String> {
+    pub fn failure_report(&self, target: TargetFactory, conditions: Conditions) -> Option<String> {
         let Conditions { shared, calls_max, is_strict } = conditions;
         match self {
             Self::Case { case, .. } => {
                 let service = self.with_restarts(target)();
                 let result = block_on(judge_case(&*service, case, 0, &options(shared))).unwrap();
                 let failed = Some(result).filter(|it| it.verdict == Verdict::Fail)?;
-                Check::new(case, is_strict).story(failed)
+                Check::new(case, is_strict).failure_report(failed)
             }
             Self::Items { run, program } => {
                 let beginning = Program {
                     tables: program.tables.clone(),
                     steps: program.steps.iter().take(calls_max).cloned().collect(),
                 };
-                run.stories(&block_on(run.run_items(&beginning, target)), corpus())
+                run.failure_reports(&block_on(run.run_items(&beginning, target)), corpus())
             }
             Self::Recovery { run, program, .. } => {
                 let exploration = block_on(run.run_recovery(program, target, shared));
-                run.stories(&exploration.unwrap(), corpus())
+                run.failure_reports(&exploration.unwrap(), corpus())
             }
         }
     }
@@ -225,7 +225,7 @@ impl Check {
     }
 
     /// What it prints; `None` unless the result fails the run.
-    fn story(&self, result: CaseResult) -> Option<String> {
+    fn failure_report(&self, result: CaseResult) -> Option<String> {
         if self.criteria.standing_of(&result) != Standing::Unexpected {
             return None;
         }

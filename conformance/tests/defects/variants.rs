@@ -61,7 +61,7 @@ impl Tally {
 fn fails(trial: &Trial, defect: &Defect, when: When) -> Option<bool> {
     let (strikes, conditions) = (Strikes::new(when), conditions(defect, usize::MAX));
     let target = services(trial, defect, &conditions, strikes.clone());
-    let has_failed = trial.story(target, conditions).is_some();
+    let has_failed = trial.failure_report(target, conditions).is_some();
     (has_failed || strikes.has_struck()).then_some(has_failed)
 }
 

@@ -3,11 +3,10 @@
 use std::sync::Arc;
 
 use futures::future::{BoxFuture, ready};
-use lookback_client::Operation;
 use lookback_client::capability::capabilities_used;
 use lookback_client::s3::S3Error;
 use lookback_client::wrapper::{S3Reply, S3Request, Wrapper};
-use lookback_client::{Caller, RawAnswer, Request, Target, Unreachable};
+use lookback_client::{Caller, Operation, RawAnswer, Request, Target, Unreachable};
 use lookback_in_process::model::Model;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};

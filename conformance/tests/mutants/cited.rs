@@ -1,4 +1,4 @@
-//! The story of a mutant cites the clause that the mutant breaks, or none.
+//! The scenario of a mutant cites the clause that the mutant breaks, or none.
 
 use lookback_case_format::case::Case;
 use lookback_case_format::knowledge::{self, rule_of_finding};

@@ -282,7 +282,7 @@ fn a_filter_is_applied_to_the_control(corpus: &Corpus) {
     }
 }
 
-/// No case with listed items blames a path, and every story is told to its end.
+/// No case with listed items blames a path, and every scenario is told to its end.
 fn listed_items_blame_no_path(corpus: &Corpus, mutant: &Mutant) {
     let cases = Vec::from_iter(corpus.cases.iter().filter(|it| {
         recovery_paths::tier_of(it) == Tier::Data

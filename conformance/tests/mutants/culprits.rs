@@ -1,14 +1,15 @@
-//! Stories are tested as verdicts are: for each generated defect, the story names what the defect has touched. That is
-//! the wrong item with its write, or else the operation and its field.
+//! Failure reports are tested as verdicts are: for each generated defect, the failure report names what the defect has
+//! touched. That is the wrong item with its write, or else the operation and its field.
 //!
-//! A sample runs by default, and `-- --include-ignored culprit-` runs all. With `--nocapture`, each prints its story.
+//! A sample runs by default, and `-- --include-ignored culprit-` runs all. With `--nocapture`, each prints its failure
+//! report.
 
 use libtest_mimic::Trial;
 use lookback_case_format::corpus::Corpus;
 use lookback_check::report::{Outcome, terminal};
+use lookback_findings::failure_report;
 use lookback_findings::finding::{Finding, Kind, Mismatch};
-use lookback_findings::story;
-use lookback_reporting::story::{Event, plain};
+use lookback_reporting::failure_report::{Event, plain};
 use lookback_runner::run::CaseResult;
 
 use crate::kept::generated::{self, Damage, Generated};
@@ -18,24 +19,24 @@ use crate::{control, trial};
 
 /// Of the generated mutants, one in so many is in the sample.
 pub const SAMPLE_STRIDE: usize = 19;
-/// A story that is longer has not chosen its calls.
+/// A failure report that is longer has not chosen its calls.
 const EVENTS_MAX: usize = 30;
 const WRITES: [&str; 7] =
     ["PutItem", "UpdateItem", "DeleteItem", "BatchWriteItem", "TransactWriteItems", "ExecuteStatement", "PutObject"];
 
-/// A story as the terminal shows it.
+/// A failure report as the terminal shows it.
 struct Printed(String);
 
 impl Printed {
-    /// The story of the first case of a promise that a generated mutant fails.
+    /// The failure report of the first case of a promise that a generated mutant fails.
     fn of(mutant: &Generated) -> Self {
         let mut runs =
             profile::sample([mutant.row]).into_iter().flat_map(|id| profile::run(mutant, &[id], Clock::Movable));
         let report = profile::report(&[runs.find(|run| run.failure.is_some()).unwrap()]);
         let outcome = Outcome::of(&report);
         let text = terminal::of_run(&report, Default::default(), &outcome, false, false, &CORPUS);
-        let story = text.split("\n\n").find(|block| block.contains("FAIL  "));
-        Self(story.expect(&text).to_owned())
+        let failure_report = text.split("\n\n").find(|block| block.contains("FAIL  "));
+        Self(failure_report.expect(&text).to_owned())
     }
 
     /// The lines of the calls, and those of what was expected and what came.
@@ -56,9 +57,9 @@ impl Printed {
 }
 
 fn assert_names_damage(mutant: &Generated) {
-    let story = Printed::of(mutant);
-    println!("{}", story.0);
-    let (calls, sides) = story.calls_and_sides();
+    let failure_report = Printed::of(mutant);
+    println!("{}", failure_report.0);
+    let (calls, sides) = failure_report.calls_and_sides();
     assert!(calls.len() <= EVENTS_MAX);
     let recovery = match mutant.row {
         RECOVERY => RESTORE_TO_TIME,
@@ -67,7 +68,7 @@ fn assert_names_damage(mutant: &Generated) {
     };
     assert!(calls.iter().any(|call| call.contains(recovery)), "no {recovery}");
     let has_write = |parts: [&str; 2]| {
-        let mut writes = story.calls_of_item().into_iter();
+        let mut writes = failure_report.calls_of_item().into_iter();
         writes.any(|write| parts.iter().all(|part| write.contains(part)))
     };
     match mutant.damage {
@@ -100,22 +101,22 @@ fn writes(event: &Event, key: &Value) -> bool {
     is_in_file || (WRITES.contains(&event.operation.as_str()) && event.details.contains(&plain::value(partition_key)))
 }
 
-/// Asserts that the story of a case's first wrong items has the `recovery` that has returned them, and a write of its
-/// example.
+/// Asserts that the failure report of a case's first wrong items has the `recovery` that has returned them, and a write
+/// of its example.
 pub fn assert_shows_wrong_item(result: &CaseResult, recovery: Option<&str>) {
     let findings = control::findings(result);
     let finding = findings.into_iter().find(|it| it.shows_wrong_items()).unwrap();
-    let story = story::of(finding);
-    println!("{}", story.text(None));
-    assert!(story.events.len() <= EVENTS_MAX);
+    let failure_report = failure_report::of(finding);
+    println!("{}", failure_report.text(None));
+    assert!(failure_report.events.len() <= EVENTS_MAX);
     if let Some(recovery) = recovery {
-        assert!(story.events.iter().any(|it| it.operation == recovery), "no {recovery}");
+        assert!(failure_report.events.iter().any(|it| it.operation == recovery), "no {recovery}");
     }
     let item = &finding.items[0];
     // The order of a read is about no one item, and nobody may have written an extra one.
     let is_extra = matches!(finding.kind, Kind::Generated { mismatch: Mismatch::Extra, .. });
     if item.key.is_object() && !is_extra {
-        assert!(story.events.iter().any(|it| writes(it, &item.key)), "no write of {}", item.key);
+        assert!(failure_report.events.iter().any(|it| writes(it, &item.key)), "no write of {}", item.key);
     }
 }
 
@@ -126,7 +127,7 @@ fn findings(corpus: &Corpus, mutant: &Mutant, id: &str) -> Vec<Finding> {
 }
 
 fn first_story(corpus: &Corpus, mutant: &Mutant, id: &str) -> String {
-    let text = story::of(&findings(corpus, mutant, id)[0]).text(None);
+    let text = failure_report::of(&findings(corpus, mutant, id)[0]).text(None);
     println!("{text}");
     text
 }
@@ -145,29 +146,29 @@ fn a_rejected_batch_shows_the_item_that_is_refused(corpus: &Corpus) {
         })
         .rejects("ValidationException");
     let mut findings = findings(corpus, &mutant, "data-backup/restores-numbers").into_iter();
-    let story = story::of(&findings.find(Finding::is_wrong_rejection).unwrap()).text(None);
-    println!("{story}");
-    assert!(story.contains("only this one fails when it is sent alone"));
-    assert_eq!(story.matches("PutRequest").count(), 1);
+    let failure_report = failure_report::of(&findings.find(Finding::is_wrong_rejection).unwrap()).text(None);
+    println!("{failure_report}");
+    assert!(failure_report.contains("only this one fails when it is sent alone"));
+    assert_eq!(failure_report.matches("PutRequest").count(), 1);
 }
 
 fn a_restore_that_is_rejected_is_the_title_of_its_missing_table(corpus: &Corpus) {
     let mutant = mutant("rejects-restores", "").on(RESTORE_TO_TIME).rejects("ValidationException");
     for name in ["put", "transaction", "version"] {
-        let story = first_story(corpus, &mutant, &format!("pitr-restore/never-a-later-{name}"));
-        assert!(story.starts_with("RestoreTableToPointInTime fails with ValidationException\n"));
+        let failure_report = first_story(corpus, &mutant, &format!("pitr-restore/never-a-later-{name}"));
+        assert!(failure_report.starts_with("RestoreTableToPointInTime fails with ValidationException\n"));
         // These cases poll a table that is named after the error, which must not show.
-        assert!(!story.contains("DescribeTable") && !story.contains("ResourceNotFound"));
+        assert!(!failure_report.contains("DescribeTable") && !failure_report.contains("ResourceNotFound"));
     }
 }
 
 fn a_full_export_in_place_of_an_incremental_one_shows_its_line(corpus: &Corpus) {
     let mutant = mutant("exports-in-full", "").ignores("ExportType IncrementalExportSpecification");
     let mut findings = findings(corpus, &mutant, "export-incr/insert").into_iter();
-    let story = story::of(&findings.find(Finding::shows_wrong_items).unwrap()).text(None);
-    println!("{story}");
-    assert!(story.starts_with("an incremental export has the lines of a full one\n"));
-    assert!(story.contains(r#"{"Item":{"#) && story.contains("no such record"));
+    let failure_report = failure_report::of(&findings.find(Finding::shows_wrong_items).unwrap()).text(None);
+    println!("{failure_report}");
+    assert!(failure_report.starts_with("an incremental export has the lines of a full one\n"));
+    assert!(failure_report.contains(r#"{"Item":{"#) && failure_report.contains("no such record"));
 }
 
 fn a_deleted_backup_in_a_listing_is_named(corpus: &Corpus) {
@@ -176,19 +177,19 @@ fn a_deleted_backup_in_a_listing_is_named(corpus: &Corpus) {
         reply.body.put("/BackupDescription/BackupDetails/BackupStatus", "DELETED");
         reply
     });
-    let story = first_story(corpus, &mutant, "backup-delete/list-drops-the-deleted-backup");
-    assert!(story.starts_with("ListBackups lists a deleted backup\n"));
+    let failure_report = first_story(corpus, &mutant, "backup-delete/list-drops-the-deleted-backup");
+    assert!(failure_report.starts_with("ListBackups lists a deleted backup\n"));
 }
 
 fn a_call_in_another_region_says_so(corpus: &Corpus) {
     let mut mutants = crate::backups::mutants().into_iter();
     let mutant = mutants.find(|it| it.name == "backups-visible-in-every-region");
     let case = "backup-describe/is-invisible-in-another-region";
-    let story = first_story(corpus, &mutant.unwrap(), case);
-    assert_eq!(story.matches("(in another region) ").count(), 1);
+    let failure_report = first_story(corpus, &mutant.unwrap(), case);
+    assert_eq!(failure_report.matches("(in another region) ").count(), 1);
 }
 
-/// A gate tells the story of the first item that only the change gets wrong, which may be any of a finding's.
+/// A gate tells the failure report of the first item that only the change gets wrong, which may be any of a finding's.
 fn every_wrong_item_of_a_finding_can_be_the_example(corpus: &Corpus) {
     let mutant = mutant("restores-the-present", "")
         .on(RESTORE_TO_TIME)
@@ -197,7 +198,7 @@ fn every_wrong_item_of_a_finding_can_be_the_example(corpus: &Corpus) {
     let finding = findings.iter().find(|it| it.items.len() > 1).unwrap();
     for item in &finding.items {
         let example = Finding { wanted: item.wanted.clone(), got: item.got.clone(), ..finding.clone() };
-        let events = story::events(&example);
+        let events = failure_report::events(&example);
         assert!(events.iter().any(|it| writes(it, &item.key)), "{}: {events:#?}", item.key);
     }
 }

@@ -159,7 +159,7 @@ pub fn smoke_goals() -> impl Iterator<Item = Goal> {
     mutants().into_iter().filter_map(DataMutant::into_smoke_goal)
 }
 
-/// For each mutant, the test that its story shows the wrong item, the write of that item, and the call that has
+/// For each mutant, the test that its scenario shows the wrong item, the write of that item, and the call that has
 /// recovered it.
 fn trials_of_stories(cases: &'static [Case], smoke: &'static SmokeProfile) -> Vec<Trial> {
     let mut trials = Vec::new();

@@ -1,4 +1,4 @@
-//! For each dimension of the stories, slips that its case blames on the right path, and explains.
+//! For each dimension of the scenarios, slips that its case blames on the right path, and explains.
 
 use libtest_mimic::Trial;
 use lookback_case_format::corpus::Corpus;

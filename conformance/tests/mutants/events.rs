@@ -1,4 +1,4 @@
-//! For each event of the stories about survival, a slip that strikes at that event and at none before it. The first
+//! For each event of the scenarios about survival, a slip that strikes at that event and at none before it. The first
 //! wrong comparison has to name the event, and the path that has lost the items.
 
 use std::sync::Arc;
@@ -113,7 +113,7 @@ fn creates_again(model: &mut Model, call: &Call) -> bool {
     call.is("CreateTable") && !model.describe_table(call.table_name()).is_null()
 }
 
-/// The story, the end of the event's name, the slip, and the path that it harms.
+/// The scenario, the end of the event's name, the slip, and the path that it harms.
 #[rustfmt::skip]
 const SLIPS: [(&str, &str, Trigger, Harm, RecoveryPath); 45] = [
     ("backup/story-removals", "a middle backup was deleted", deletes_middle_backup, Harm::Path, Backup),
@@ -231,7 +231,7 @@ impl Hooks for Slow {
     }
 }
 
-/// Runs a story on a service whose history `loses` the writes that arrive during a slow operation.
+/// Runs a scenario on a service whose history `loses` the writes that arrive during a slow operation.
 fn beside_slow(corpus: &Corpus, id: &str, operations: &'static str, loses: bool) -> CaseResult {
     let is_busy = Arc::new(AtomicBool::new(false));
     let hooks = Arc::new(Slow(operations, is_busy.clone()));
@@ -294,8 +294,8 @@ fn no_race_decides_a_verdict(corpus: &Corpus) {
         Arc::new(ModifiedTarget::with_hooks(runner::model(behaviour), hooks)) as _
     };
     let verdicts = |runs: Vec<CaseResult>| Vec::from_iter(runs.iter().map(|it| it.verdict));
-    let stories = [Export, Incremental].map(|it| case(corpus, &format!("{}/story-overlap", it.group())));
-    assert_eq!(verdicts(runner::judge(overtaken, &stories)), verdicts(judge(&service, &stories)));
+    let failure_reports = [Export, Incremental].map(|it| case(corpus, &format!("{}/story-overlap", it.group())));
+    assert_eq!(verdicts(runner::judge(overtaken, &failure_reports)), verdicts(judge(&service, &failure_reports)));
 }
 
 /// The same stale entry is the path's fault in a copy alone, and the live table's if every table has it.
@@ -351,7 +351,7 @@ fn a_service_without_expiry_is_not_judged(corpus: &Corpus) {
 }
 
 fn expiry_is_seen_without_get_item(corpus: &Corpus) {
-    let story = case(corpus, "data-pitr/story-time-to-live");
+    let failure_report = case(corpus, "data-pitr/story-time-to-live");
     for (service, expires) in [(logs_no_expiry(), true), (ignores_time_to_live(), false)] {
         let Layer::Model(behaviour) = service.layer else {
             panic!("no mutant of the model");
@@ -360,7 +360,7 @@ fn expiry_is_seen_without_get_item(corpus: &Corpus) {
             true => Reply::error("ValidationException", "not understood"),
             false => behaviour(model, call),
         });
-        let result = judge(&rejects, &[story]).remove(0);
+        let result = judge(&rejects, &[failure_report]).remove(0);
         assert_eq!(
             (is_judged(&result), blamed_paths(&result).contains(&PointInTime)),
             (expires, expires),
@@ -379,8 +379,8 @@ fn later_writes_excuse_no_loss_of_a_copy_that_expires_items(corpus: &Corpus) {
         }
         model.forward(&call)
     });
-    let story = case(corpus, "data-system-backup/story-time-to-live");
-    let result = judge(&loses, &[story]).remove(0);
+    let failure_report = case(corpus, "data-system-backup/story-time-to-live");
+    let result = judge(&loses, &[failure_report]).remove(0);
     assert_eq!(blamed_paths(&result), [SystemBackup].into());
     for finding in findings(&result) {
         assert!(!finding.blamed.is_live_table(), "{finding:#?}");
@@ -389,13 +389,13 @@ fn later_writes_excuse_no_loss_of_a_copy_that_expires_items(corpus: &Corpus) {
 
 pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
     let slips = SLIPS.into_iter().enumerate();
-    let slips = slips.map(|(number, (story, event, trigger, harm, path))| {
+    let slips = slips.map(|(number, (failure_report, event, trigger, harm, path))| {
         let check = move || {
-            let story = case(corpus, &format!("data-{story}"));
-            let result = judge(&slip(trigger, harm, path), &[story]).remove(0);
+            let failure_report = case(corpus, &format!("data-{failure_report}"));
+            let result = judge(&slip(trigger, harm, path), &[failure_report]).remove(0);
             assert_first_loss(corpus, &result, event, path);
         };
-        trial(format!("event-{number}-of-{story}"), check).with_ignored_flag(number % SAMPLE_STRIDE != 0)
+        trial(format!("event-{number}-of-{failure_report}"), check).with_ignored_flag(number % SAMPLE_STRIDE != 0)
     });
     type Check = fn(&Corpus);
     let checks: [(&str, Check); 8] = [

@@ -149,8 +149,8 @@ fn system_restores_lose_an_item(count: usize) -> Mutant {
 }
 
 fn a_comparison_counts_in_the_row_of_its_own_path(corpus: &Corpus) {
-    let stories = ["data-pitr/story-short", "data-system-backup/story-short"].map(|id| case(corpus, id));
-    let right = runner::judge(|| runner::model(&crate::model::unmodified()), &stories);
+    let failure_reports = ["data-pitr/story-short", "data-system-backup/story-short"].map(|id| case(corpus, id));
+    let right = runner::judge(|| runner::model(&crate::model::unmodified()), &failure_reports);
     for (id, count, expected) in [
         ("data-chain/a-minute-after-a-backup-numbers", usize::MAX, "wrong data"),
         ("data-pitr/shared-table-large", 1, "not judged"),
@@ -164,8 +164,8 @@ fn a_comparison_counts_in_the_row_of_its_own_path(corpus: &Corpus) {
 
 fn a_first_look_says_whether_a_loss_repeats(corpus: &Corpus) {
     for (count, says_so) in [(1, true), (usize::MAX, false)] {
-        let story = case(corpus, "data-system-backup/story-short");
-        let result = runner::judge_at_first_look(&system_restores_lose_an_item(count), story);
+        let failure_report = case(corpus, "data-system-backup/story-short");
+        let result = runner::judge_at_first_look(&system_restores_lose_an_item(count), failure_report);
         assert_blames_only(&result, RecoveryPath::SystemBackup);
         assert_eq!((findings(&result).len(), result.reason.is_some()), (1, says_so));
     }

@@ -205,8 +205,8 @@ impl Row {
         let shrunk = self.shrunk().await;
         assert_eq!(shrunk.title(), self.3);
         // Two jobs differ only in their ARNs, which have the random name of the run.
-        let story = shrunk.story(None).text(None);
-        let lines = story.lines().map(|it| it.split("dynamodb:us").next().unwrap());
+        let failure_report = shrunk.failure_report(None).text(None);
+        let lines = failure_report.lines().map(|it| it.split("dynamodb:us").next().unwrap());
         insta::assert_snapshot!(format!("story-{}", self.0), Vec::from_iter(lines).join("\n"));
         assert!(shrunk.call_count() <= 6 && shrunk.deserves_test(), "{}", shrunk.outline());
     }
@@ -244,8 +244,8 @@ async fn a_story_has_the_restart_during_the_job_of_another_table() {
     let steps = json!([&puts[..], &others].concat());
     let row = Row("other", Defect::Forgets("PutItem"), steps, "");
     let result = judge(row.1, Choices::typical(), row.case().program().clone()).await;
-    let story = lookback_findings::story::of(&result.failure.unwrap().0[0]).text(None);
-    assert!(story.contains("(kill, then a retry)"), "{story}");
+    let failure_report = lookback_findings::failure_report::of(&result.failure.unwrap().0[0]).text(None);
+    assert!(failure_report.contains("(kill, then a retry)"), "{failure_report}");
 }
 
 /// `PROPTEST_RNG_SEED` gives other programs.

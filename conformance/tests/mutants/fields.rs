@@ -303,7 +303,7 @@ async fn judge(target: Arc<dyn Target>, mut case: Program) -> CaseResult {
 fn wrong_fields(result: &CaseResult) -> Vec<(&str, &Finding)> {
     assert_eq!(result.verdict, Verdict::Pass, "{:?} {:?}", result.reason, result.failure);
     let mut topics = BTreeSet::new();
-    let all = result.trail.further_findings.iter();
+    let all = result.check_log.further_findings.iter();
     let first = all.filter_map(|it| Some((it.assertion.as_ref()?, it))).filter(|it| topics.insert(&it.0.topic));
     first.map(|(assertion, it)| (&*assertion.title, it)).collect()
 }

@@ -158,7 +158,7 @@ async fn check(defect: &Mutant, goal: &str, clause: &str, title: &str) {
             (shrunk.title().as_str(), shrunk.deserves_test()),
             (title, true),
             "{}\n{}",
-            shrunk.story(None).text(None),
+            shrunk.failure_report(None).text(None),
             shrunk.outline()
         );
         return;

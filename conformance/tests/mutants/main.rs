@@ -10,7 +10,7 @@
 //! - [`control`]: a defect of the live table is never blamed on a path, and hides none of a path;
 //! - [`evidence`]: the runner gathers what blame needs, and the table of paths gives the true reason;
 //! - [`fields`]: `explore` names each wrong field of a recovery's responses and files;
-//! - [`events`]: each event of a story about survival can fail it;
+//! - [`events`]: each event of a scenario about survival can fail it;
 //! - [`gate`]: what expectations make of a mutant; [`baseline`]: what a comparison of two builds makes of several;
 //! - [`kept`]: the defects that must break a row of `check --profile promises`, and the habits that must not;
 //! - [`quick_profile`]: the defects that `check --profile quick` must catch on any emulator;
@@ -53,9 +53,9 @@ mod promises;
 mod quick_profile;
 mod rejections;
 mod runner;
+mod scenarios;
 mod shared_prefix;
 mod smoke;
-mod stories;
 mod table;
 mod written;
 
@@ -123,7 +123,7 @@ fn main() {
     trials.extend(control::trials(whole_corpus));
     trials.extend(evidence::trials(whole_corpus));
     trials.extend(events::trials(whole_corpus));
-    trials.extend(stories::trials(whole_corpus));
+    trials.extend(scenarios::trials(whole_corpus));
     trials.extend(culprits::trials(whole_corpus));
     trials.extend(programs::trials(whole_corpus));
     trials.extend(fields::trials());

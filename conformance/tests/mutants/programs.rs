@@ -1,4 +1,4 @@
-//! Defects that the random programs and the stories of the state machine have to find.
+//! Defects that the random programs and the scenarios of the state machine have to find.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -8,12 +8,11 @@ use async_trait::async_trait;
 use libtest_mimic::Trial;
 use lookback_case_format::case::{Case, load};
 use lookback_case_format::corpus::Corpus;
-use lookback_client::Operation;
-use lookback_client::{RawAnswer, Request, Target, Unreachable};
+use lookback_client::{Operation, RawAnswer, Request, Target, Unreachable};
 use lookback_findings::finding::RecoveryPath;
 use lookback_generator::ProgramPlan;
 use lookback_machine::{Feature, Script};
-use lookback_mutants::catalogue::stories::{empty_histories, names_arn};
+use lookback_mutants::catalogue::scenarios::{empty_histories, names_arn};
 use lookback_runner::run::Verdict;
 
 use crate::hooks::modified_target::{Hooks, ModifiedTarget};
@@ -90,7 +89,7 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
             assert_caught(&defect, plans, &features, path)
         })
     });
-    let stories = [
+    let scenarios = [
         trial("programs-exhaustive", one_early_program_has_every_value_and_one_every_write),
         trial("programs-namesake", a_system_backup_is_not_of_a_table_in_another_account),
         trial("programs-restored-settings", a_restore_leaves_settings_off),
@@ -100,7 +99,7 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
         trial("programs-race", move || any_client_may_win_a_race_but_the_log_has_to_agree(corpus)),
         trial("programs-end-time-to-live", move || backups_have_to_outlast_the_time_to_live(corpus)),
     ];
-    trials.into_iter().chain(stories).collect()
+    trials.into_iter().chain(scenarios).collect()
 }
 
 /// The case that the file of a script gives.

@@ -1,4 +1,5 @@
-//! Computes the smoke profile: the stories, and the cheapest cases that catch the data mutants which the stories leave.
+//! Computes the smoke profile: the scenarios, and the cheapest cases that catch the data mutants which the scenarios
+//! leave.
 //!
 //! The test of each mutant also checks that the profile catches it, which needs no further run. Only an ignored test
 //! checks that no cheaper cases have turned up.
@@ -38,12 +39,12 @@ const RETENTION_CLAUSES: [&str; 2] = ["PITR-CFG-015", "SYSTEM-BACKUP-006"];
 const FURTHER_CASES: [&str; 9] = [
     // A window that reaches back into dropped history offers times whose items are wrong.
     "pitr-cfg/longer-period-brings-nothing-back",
-    // Stories give each backup its own name, because a service may reject one that is in use.
+    // Scenarios give each backup its own name, because a service may reject one that is in use.
     "backup-create/same-name-makes-another-backup",
     "backup-create/same-name-keeps-both-backups",
-    // Stories stay in one region.
+    // Scenarios stay in one region.
     "pitr-restore/across-regions",
-    // It proves an earlier state to a service that rejects the binary keys of the story.
+    // It proves an earlier state to a service that rejects the binary keys of the scenario.
     "export-full/state-at-a-time",
     // It gives the cell of several paths to a service that has only backups and point-in-time recovery.
     "data-chain/overlapping-restores",
@@ -119,9 +120,9 @@ pub fn assert_catches_if_data_is_wrong(profile: &SmokeProfile, mutant: &Mutant, 
     let ids = Vec::from_iter(runs.iter().filter(counts).map(|run| run.id.as_str()));
     if !ids.is_empty() && !matches!(mutant.layer, Layer::Http(_)) {
         let id = case_for(profile, mutant.name);
-        // A story need not cite the mutant's clause, so it may not have run yet.
-        let mut stories = cases.iter().filter(|case| case.id == id && case.kind().is_fixed());
-        let is_caught = ids.contains(&id) || stories.any(|story| catches(mutant, story));
+        // A scenario need not cite the mutant's clause, so it may not have run yet.
+        let mut failure_reports = cases.iter().filter(|case| case.id == id && case.kind().is_fixed());
+        let is_caught = ids.contains(&id) || failure_reports.any(|failure_report| catches(mutant, failure_report));
         assert!(is_caught, "{id} no longer catches it: {REMEDY}");
     }
 }
@@ -133,7 +134,7 @@ fn catches(mutant: &Mutant, case: &Case) -> bool {
 fn goals(mutants: &'static [Mutant], corpus: &'static Corpus) -> Vec<Goal> {
     let in_process = mutants.iter().filter(|it| !matches!(it.layer, Layer::Http(_)));
     let goals = in_process.map(|mutant| {
-        // The paths of a case of the mutant's clause that shows wrong data. Their stories may take that case's place.
+        // The paths of a case of the mutant's clause that shows wrong data. Their scenarios may take that case's place.
         let paths = LazyCell::new(move || {
             let cases = corpus.cases.iter();
             let mut cases = cases.filter(|it| is_about_data(it, mutant.clause) && is_eligible(it) && !is_further(it));
@@ -186,7 +187,7 @@ struct Candidate<'c> {
     is_tried: bool,
 }
 
-/// Takes every story, and then repeatedly the case with the least cost for each mutant that it newly catches. Cases
+/// Takes every scenario, and then repeatedly the case with the least cost for each mutant that it newly catches. Cases
 /// that run on a real clock come first, so that a mutant needs a movable clock only if there is no other way.
 ///
 /// A case runs on the mutants only once it would be the best choice if it caught them all, which saves most runs.
@@ -196,18 +197,19 @@ fn compute(mutants: &'static [Mutant], corpus: &'static Corpus) -> SmokeProfile 
     let eligible = corpus.cases.iter().filter(|case| is_eligible(case) && !is_further(case));
     let stages: (Vec<&Case>, Vec<&Case>) = eligible.partition(|case| runs_on_a_real_clock(case));
     for stage in <[_; 2]>::from(stages) {
-        let (stories, others): (Vec<&Case>, Vec<&Case>) = stage.into_iter().partition(|case| case.kind().is_fixed());
-        for story in stories {
+        let (failure_reports, others): (Vec<&Case>, Vec<&Case>) =
+            stage.into_iter().partition(|case| case.kind().is_fixed());
+        for failure_report in failure_reports {
             let mut names = Vec::new();
             for (index, goal) in goals.iter().enumerate() {
-                if !caught.contains(&index) && (goal.may_catch)(story) && (goal.catches)(story) {
+                if !caught.contains(&index) && (goal.may_catch)(failure_report) && (goal.catches)(failure_report) {
                     caught.insert(index);
                     names.push(goal.name.clone());
                 }
             }
             names.sort();
-            println!("{:>9} {}: {}", cost(story), story.id, names.join(", "));
-            cases.insert(story.id.clone(), names);
+            println!("{:>9} {}: {}", cost(failure_report), failure_report.id, names.join(", "));
+            cases.insert(failure_report.id.clone(), names);
         }
         let candidates = others.into_iter().filter_map(|case| {
             let is_open = |index: &usize| !caught.contains(index) && (goals[*index].may_catch)(case);
@@ -257,8 +259,8 @@ pub fn trials(
     });
     let is_well_formed = trial("smoke-has-eligible-cases-and-known-mutants", move || {
         let goals = goals(mutants, corpus);
-        for story in corpus.cases.iter().filter(|it| it.kind().is_fixed() && is_eligible(it)) {
-            assert!(profile.includes(&story.id), "{}: {REMEDY}", story.id);
+        for failure_report in corpus.cases.iter().filter(|it| it.kind().is_fixed() && is_eligible(it)) {
+            assert!(profile.includes(&failure_report.id), "{}: {REMEDY}", failure_report.id);
         }
         for id in corpus.replacements().keys() {
             assert!(profile.cases.contains_key(id), "{id} is replaced, but not in the profile");

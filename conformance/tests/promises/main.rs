@@ -121,14 +121,14 @@ fn a_mutant_of_each_path_gets_a_short_story() {
     let of_promises =
         of_promises.map(|(index, name)| (lookback_mutants::named(name).unwrap().clone(), short_cases(index)));
     let others = defects::of_other_paths().into_iter().zip([vec![INCREMENTAL_CASE], vec![IMPORT_CASE]]);
-    let stories = of_promises.into_iter().chain(others).map(|(defect, ids)| {
+    let failure_reports = of_promises.into_iter().chain(others).map(|(defect, ids)| {
         let mut runs = run(&defect, &ids, Clock::Movable);
         runs.retain(|it| it.failure.is_some());
         let (report, layout) = (report(&runs[..1]), Default::default());
         let text = terminal::of_run(&report, layout, &Outcome::of(&report), false, false, &CORPUS);
-        let story = text.split("\n\n").find(|it| it.starts_with("FAIL")).unwrap();
-        assert!(story.lines().count() <= 15, "{story}");
-        format!("{}:\n{story}\n\n", defect.name)
+        let failure_report = text.split("\n\n").find(|it| it.starts_with("FAIL")).unwrap();
+        assert!(failure_report.lines().count() <= 15, "{failure_report}");
+        format!("{}:\n{failure_report}\n\n", defect.name)
     });
-    insta::assert_snapshot!(String::from_iter(stories));
+    insta::assert_snapshot!(String::from_iter(failure_reports));
 }

@@ -10,6 +10,7 @@
 //!   memoises visited states (Wing and Gong, Lowe).
 //!
 //! [`windows`] computes when an item can have had a value. The checks of snapshots and transactions use those times.
+#![allow(clippy::indexing_slicing, reason = "it makes its own indexes, so a wrong one is a bug")]
 
 pub mod search;
 pub mod windows;

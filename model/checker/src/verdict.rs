@@ -130,7 +130,8 @@ pub struct RuleCount {
 }
 
 /// A consistency property that the checker verifies.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Rule {
     /// Each item is linearizable as a register. A backup, restore or export counts as a read in the interval that the
     /// contract permits.
@@ -160,17 +161,7 @@ pub enum Rule {
 impl Rule {
     /// The stable name of the rule.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::ItemOrder => "item-order",
-            Self::AnchorInCall => "anchor-in-call",
-            Self::AnchorAsAsked => "anchor-as-asked",
-            Self::CommonCut => "common-cut",
-            Self::TransactionInstant => "transaction-instant",
-            Self::ReadInstant => "read-instant",
-            Self::LogPosition => "log-position",
-            Self::IndexEntries => "index-entries",
-            Self::ControlPlane => "control-plane",
-        }
+        self.into()
     }
 
     /// The name for readers. [`Self::name`] is the one for programs.

@@ -64,7 +64,8 @@ impl fmt::Debug for Key {
 }
 
 /// The types that a key attribute may have (ITEM-002).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
+#[strum(serialize_all = "SCREAMING_SNAKE_CASE")]
 pub enum KeyType {
     /// A string, ordered by its UTF-8 bytes.
     S,
@@ -77,11 +78,7 @@ pub enum KeyType {
 impl KeyType {
     /// The type's name on the wire.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::S => "S",
-            Self::N => "N",
-            Self::B => "B",
-        }
+        self.into()
     }
 
     /// The type with this name on the wire.

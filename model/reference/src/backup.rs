@@ -13,7 +13,8 @@ use crate::storage::{ItemTotals, Snapshot, StoreId};
 use crate::table::{Definition, Encryption, Table, key_schema_to_wire};
 
 /// How a backup was created.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
+#[strum(serialize_all = "SCREAMING_SNAKE_CASE")]
 pub(crate) enum BackupKind {
     /// CreateBackup.
     User,
@@ -24,10 +25,7 @@ pub(crate) enum BackupKind {
 impl BackupKind {
     /// The name on the wire.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::User => "USER",
-            Self::System => "SYSTEM",
-        }
+        self.into()
     }
 }
 

@@ -52,7 +52,8 @@ use crate::storage::{Position, Snapshot};
 use lookback_protocol::time::SECOND_US;
 
 /// TableStatus, computed from stored timestamps and the current time.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "SCREAMING_SNAKE_CASE")]
 pub(crate) enum Status {
     Creating,
     Active,
@@ -63,12 +64,7 @@ pub(crate) enum Status {
 impl Status {
     /// The name on the wire.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Creating => "CREATING",
-            Self::Active => "ACTIVE",
-            Self::Updating => "UPDATING",
-            Self::Deleting => "DELETING",
-        }
+        self.into()
     }
 }
 

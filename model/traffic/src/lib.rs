@@ -13,6 +13,7 @@
 //! A profile can add the harder cases: counters, repeated values and deletions.
 //!
 //! The crate uses no clock, I/O or threads. Its generator is PCG, from a crate whose algorithm never changes.
+#![allow(clippy::indexing_slicing, reason = "it makes its own indexes, so a wrong one is a bug")]
 
 mod admin;
 pub mod artefact;
@@ -47,8 +48,9 @@ pub use table::{GLOBAL_INDEX, KeyType, LOCAL_INDEX, Projected, TableShape};
 
 use std::sync::Arc;
 
-use key_values::KeyValues;
 use lookback_protocol::wire::Request;
+
+use key_values::KeyValues;
 
 /// The load of one run: tables, client requests and admin operations.
 #[derive(Clone, Debug)]

@@ -19,7 +19,8 @@ pub(crate) const HASH: &str = "pk";
 pub(crate) const RANGE: &str = "sk";
 
 /// The type of a key attribute.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
+#[strum(serialize_all = "SCREAMING_SNAKE_CASE")]
 pub enum KeyType {
     /// Strings.
     S,
@@ -31,11 +32,7 @@ pub enum KeyType {
 
 impl KeyType {
     fn name(self) -> &'static str {
-        match self {
-            Self::S => "S",
-            Self::N => "N",
-            Self::B => "B",
-        }
+        self.into()
     }
 }
 

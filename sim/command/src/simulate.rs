@@ -8,6 +8,7 @@ mod case;
 mod command;
 mod determinism;
 mod failing;
+mod failure_reports;
 mod interrupt;
 mod merge;
 mod modes;
@@ -19,7 +20,6 @@ mod reference;
 mod regressions;
 mod saved;
 mod single_run;
-mod stories;
 mod summary;
 mod systems;
 mod trace;
@@ -28,12 +28,12 @@ use std::num::NonZeroUsize;
 use std::process::ExitCode;
 use std::thread::available_parallelism;
 
-use lookback_sim::campaign::Kind as CampaignConfig;
-use lookback_sim::recovery;
-
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use lookback_command::{CommandError, print, report_error, report_usage_error, with_short_help};
+use lookback_sim::campaign::Kind as CampaignConfig;
+use lookback_sim::recovery;
 use lookback_simulate_options::{ReportCommand, Simulate, SimulateArgs, SystemName};
+
 use systems::{AnyBug, AnyPlan};
 
 /// The simulation of `lookback`.

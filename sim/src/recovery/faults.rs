@@ -34,8 +34,9 @@ const OUTAGE_MS_MAX: i64 = 300_000;
 const AFTER_MS_MAX: i64 = 600_000;
 
 /// What goes wrong. Its name is the same in plans, histories and results.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "kebab-case")]
+#[strum(serialize_all = "kebab-case")]
 pub enum FaultKind {
     /// The call takes effect, and its response is lost.
     AnswerDropped,
@@ -77,19 +78,7 @@ impl FaultKind {
     ];
 
     pub fn name(self) -> &'static str {
-        match self {
-            Self::AnswerDropped => "answer-dropped",
-            Self::Delayed => "delayed",
-            Self::Duplicated => "duplicated",
-            Self::ClientClock => "client-clock",
-            Self::Crash => "crash",
-            Self::Stall => "stall",
-            Self::ClockStep => "clock-step",
-            Self::ClockDrift => "clock-drift",
-            Self::S3Error => "s3-error",
-            Self::S3Hang => "s3-hang",
-            Self::S3HalfObject => "s3-half-object",
-        }
+        self.into()
     }
 
     /// Whether it strikes the service as a whole, and not only the call that it is tied to.

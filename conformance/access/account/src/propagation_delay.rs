@@ -6,7 +6,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
 
 /// The time within which a write usually reaches replicas and global indexes. DynamoDB does not guarantee it.

@@ -4,8 +4,9 @@
 //! here. The guard has a reader of its own in [`reach`](crate::ledger::reach), because it has to stop at what it cannot
 //! read.
 
-use crate::Operation;
 use serde_json::Value;
+
+use crate::Operation;
 
 /// A list in a request that acts on several items.
 #[derive(Debug, PartialEq)]

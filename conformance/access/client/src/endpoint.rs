@@ -21,8 +21,9 @@ use crate::s3::{Buckets, S3Client};
 use crate::sign::Signer;
 use crate::tokens::Tokens;
 use crate::wire::SignedRequest;
-use crate::{Answer, Need, aws_backup, partition};
-use crate::{Caller, Description, Identities, RawAnswer, Request, Target, Unreachable};
+use crate::{
+    Answer, Caller, Description, Identities, Need, RawAnswer, Request, Target, Unreachable, aws_backup, partition,
+};
 
 /// A DynamoDB-compatible service that is reached over HTTP.
 pub struct Endpoint {

@@ -9,7 +9,8 @@
 //! assert_eq!(request.input().backup_arn.as_deref(), Some("arn:..."));
 //! ```
 //!
-//! A case may send a wrong body on purpose, so a [`Body`] keeps its bytes, and a field of the wrong type counts as absent.
+//! A case may send a wrong body on purpose, so a [`Body`] keeps its bytes, and a field of the wrong type counts as
+//! absent.
 
 use std::fmt;
 use std::ops::Deref;
@@ -116,8 +117,8 @@ pub struct IncrementalExport {
 
 impl Input {
     /// Reads a body, or the input of a step. A step may have a variable in the place of a time, which is then `None`.
+    #[allow(clippy::indexing_slicing, reason = "indexing a `Value` gives null for whatever is missing")]
     pub fn of(body: &Value) -> Self {
-        // Indexing gives null for whatever is missing.
         let text = |fields: &[&Value]| fields.iter().find_map(|it| it.as_str()).map(str::to_owned);
         let source_tables = [&body["TableName"], &body["TableArn"], &body["SourceTableName"], &body["SourceTableArn"]];
         let period = &body["IncrementalExportSpecification"];

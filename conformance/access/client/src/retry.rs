@@ -13,10 +13,9 @@
 
 use std::time::Duration;
 
-use crate::Operation;
 use crate::s3::S3Error;
 use crate::wait::is_inert;
-use crate::{Answer, RawAnswer, Request, Target, Unreachable};
+use crate::{Answer, Operation, RawAnswer, Request, Target, Unreachable};
 
 /// How often a program is started at most.
 pub const ATTEMPTS_MAX: usize = 10;

@@ -66,8 +66,11 @@ pub struct Description {
 }
 
 /// What a case may ask of a target beyond responding to calls.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema, strum::IntoStaticStr,
+)]
 #[serde(rename_all = "kebab-case")]
+#[strum(serialize_all = "kebab-case")]
 pub enum Need {
     /// A clock that can be moved.
     MovableClock,
@@ -80,11 +83,7 @@ pub enum Need {
 impl Need {
     /// The name in a case file.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::MovableClock => "movable-clock",
-            Self::TwoAccounts => "two-accounts",
-            Self::TwoRegions => "two-regions",
-        }
+        self.into()
     }
 }
 

@@ -250,7 +250,7 @@ impl<'a> Builds<'a> {
         };
         let sample = Sample::saved(probe.program().clone());
         let result = self.baseline.run(&sample).await?.into_case_result();
-        Ok(result.filter(|it| !it.trail.has_created_table()))
+        Ok(result.filter(|it| !it.check_log.has_created_table()))
     }
 
     /// The coverage of the run: which ways of recovering items, injected faults and item programs were judged. Both

@@ -30,6 +30,7 @@ use lookback_account::names::now_ms;
 use lookback_case_format::case::Case;
 use lookback_case_format::corpus::Source;
 use lookback_command::{CommandError, columns, print};
+use lookback_differential_items::known::{KnownCauses, Matchers};
 use lookback_gate::causes::{self, Gate};
 use lookback_reporting::incidents::IncidentLog;
 
@@ -39,7 +40,6 @@ use crate::judge::recovery::RecoverySummary;
 use crate::report::{corpus, table};
 use crate::search::regressions::load_regressions;
 use args::ExploreArgs;
-use lookback_differential_items::known::{KnownCauses, Matchers};
 use saved::Failures;
 use services::OpenedService;
 

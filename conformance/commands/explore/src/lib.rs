@@ -13,7 +13,7 @@
 pub mod settings;
 
 // Generates programs from a seed.
-mod draw;
+mod generate;
 
 // Runs a program on a service.
 pub mod run;

@@ -3,9 +3,9 @@
 pub mod agreement;
 pub mod corpus;
 mod exploration;
+pub(crate) mod failure_reports;
 mod recovery;
 mod services;
-pub(crate) mod stories;
 pub mod table;
 
 pub(crate) use exploration::deciders;

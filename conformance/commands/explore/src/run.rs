@@ -55,7 +55,7 @@ pub struct Explorer {
     /// If set, collects the programs as they start. `cli::one_by_one` uses that to list the programs of a run for
     /// tests.
     #[cfg(feature = "test-support")]
-    pub(crate) started_programs: Option<Mutex<Vec<crate::draw::Planned>>>,
+    pub(crate) started_programs: Option<Mutex<Vec<crate::generate::Planned>>>,
 }
 
 impl Explorer {

@@ -41,7 +41,7 @@ pub struct Settings {
     /// Whether every table has only a few items.
     pub has_small_data: bool,
     /// The features that random programs avoid although their probes may pass, by their names. With the seed, they make
-    /// a run draw the programs of an earlier one, even if some of these features have been repaired since.
+    /// a run generate the programs of an earlier one, even if some of these features have been repaired since.
     pub avoided: BTreeMap<String, Support>,
     /// Decides which differences fail the run.
     pub gate: FailingCauses,

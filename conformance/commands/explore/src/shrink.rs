@@ -12,13 +12,13 @@ mod recovery;
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use lookback_differential_items::ServicePair;
+use lookback_differential_items::difference::ItemCause;
+use lookback_differential_items::execute::DifferingStep;
 use lookback_traffic::program::tree::ValueTree as _;
 use lookback_traffic::program::{Program, program};
 
 use crate::settings::ItemSettings;
-use lookback_differential_items::ServicePair;
-use lookback_differential_items::difference::ItemCause;
-use lookback_differential_items::execute::DifferingStep;
 
 /// The smallest program found, and what differs in it.
 #[derive(Clone, Debug)]

@@ -92,7 +92,7 @@ impl Case {
         self.steps.is_empty()
     }
 
-    /// The case of a program that Lookback has drawn.
+    /// The case of a program that Lookback has generated.
     pub fn of_program(program: Program, title: String) -> Self {
         let mut source = program.file();
         source.set("title", title.as_str());

@@ -1,9 +1,9 @@
 //! What we know about each member of a request or a response, and about each error: the rule that it follows, and the
 //! outcomes that this allows.
 //!
-//! `corpus/api/fields.txt` has a row for each of these [`ApiSubject`]s. Where we doubt that DynamoDB answers as the
-//! reference model does, the row allows a set of outcomes. Anything else breaks the rule of the row, which a story or a
-//! test then cites.
+//! `corpus/api/fields.txt` has a row for each of these [`ApiSubject`]s. Where we tolerance that DynamoDB answers as the
+//! reference model does, the row allows a set of outcomes. Anything else breaks the rule of the row, which a failure
+//! report or a test then cites.
 //!
 //! | module | job |
 //! | --- | --- |
@@ -11,7 +11,7 @@
 //! | `api` | lists the subjects of the API model, and finds them in a body |
 //! | `request` | says what is invalid or irregular about a request, from the request alone |
 //! | `differences` | chooses the row for a difference between two responses |
-//! | `doubts`, `changes` | the outcomes that some requests allow, and the states that a changing table may show |
+//! | `tolerances`, `changes` | the outcomes that some requests allow, and the states that a changing table may show |
 //! | `citation` | chooses the rule that a finding of a case cites |
 //! | `weight` | says whether a difference has the evidence to fail a run |
 //! | `loss` | says whether it is a lost or wrong item, backup or table |
@@ -20,12 +20,12 @@ mod api;
 pub mod changes;
 mod citation;
 mod differences;
-mod doubts;
 mod loss;
 mod request;
 pub mod table;
 #[cfg(test)]
 mod tests;
+mod tolerances;
 mod weight;
 
 pub use api::{is_number, subjects};
@@ -36,16 +36,17 @@ pub use differences::{
     ruling_of_error, ruling_of_member, ruling_of_message, ruling_of_outcomes, ruling_of_spelling,
 };
 pub use differences::{is_unknown_member, row_of_member};
-pub use doubts::{Proviso, is_allowed};
 pub use loss::losses_in;
 pub use loss::{cause_of_items, losses_at, rule_of_loss};
 pub use request::{RequestFlaw, flaws_of};
+pub use tolerances::{Proviso, is_allowed};
 pub use weight::{Strictness, Weight};
 
 use std::sync::LazyLock;
 
-use crate::corpus::{Clause, Corpus, Source};
 use lookback_client::Operation;
+
+use crate::corpus::{Clause, Corpus, Source};
 
 /// Something that the API model declares for an operation.
 ///
@@ -74,7 +75,7 @@ pub enum RowRuling {
     /// The id of the clause or the record that the subject follows.
     Rule(&'static str),
     /// The service's outcome is among those that the row allows, for the reason in this sentence.
-    Doubt(&'static str),
+    Tolerance(&'static str),
     /// The response has a member that the API lacks.
     UnknownMember,
 }
@@ -83,7 +84,7 @@ impl RowRuling {
     pub fn rule(self) -> Option<&'static str> {
         match self {
             Self::Rule(id) => Some(id),
-            Self::Doubt(_) | Self::UnknownMember => None,
+            Self::Tolerance(_) | Self::UnknownMember => None,
         }
     }
 }

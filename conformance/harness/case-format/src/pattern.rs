@@ -30,4 +30,4 @@ pub fn matches(pattern: &Value, actual: Option<&Value>) -> bool {
 }
 
 #[cfg(test)]
-mod story_tests;
+mod report_tests;

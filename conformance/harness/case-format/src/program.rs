@@ -47,9 +47,9 @@ pub struct Program {
     /// Whether its writes and listings only prepare recoveries, so that it may get past a defect of them by other
     /// requests.
     pub takes_detours: bool,
-    /// Whether every field of its recoveries is [compared](lookback_differential_fields::fields) with the reference model's,
-    /// if the run asks for that. `explore` sets this in the programs that it draws. No file has it: a saved case checks
-    /// its field in a step of its own.
+    /// Whether every field of its recoveries is [compared](lookback_differential_fields::fields) with the reference
+    /// model's, if the run asks for that. `explore` sets this in the programs that it generates. No file has it: a
+    /// saved case checks its field in a step of its own.
     pub compares_fields: bool,
     /// Whether the shrinker has made it from a generated program. No file has that.
     pub is_shrunk: bool,

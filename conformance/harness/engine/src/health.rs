@@ -34,7 +34,7 @@ pub fn may_break_target(program: &Program) -> bool {
 }
 
 fn without_verdict(mut result: CaseResult, why: String) -> CaseResult {
-    result.trail.met_broken_service = true;
+    result.check_log.met_broken_service = true;
     result.not_judged(why)
 }
 
@@ -102,7 +102,7 @@ impl Health {
             run.add_note(&why);
         }
         // The finding of an outage has the last output of the process.
-        if run.trail.outage.is_some() {
+        if run.check_log.outage.is_some() {
             return;
         }
         // On a real clock, cases share the process, and so most of its output is about others.

@@ -37,7 +37,7 @@ pub struct Engine {
 pub struct FirstRun {
     pub result: CaseResult,
     /// The last programs that began on the same process before this one ended.
-    pub company: Vec<Arc<Program>>,
+    pub other_programs: Vec<Arc<Program>>,
 }
 
 /// A program whose first run is over.
@@ -205,7 +205,7 @@ impl Engine {
         }
         let run = match self.pool.lease().await {
             Ok(lease) => Box::pin(self.run_first(&lease, program, number)).await?,
-            Err(_) => FirstRun { result: not_run(program), company: Vec::new() },
+            Err(_) => FirstRun { result: not_run(program), other_programs: Vec::new() },
         };
         source.note_end(position, Some(&run.result));
         Ok(Some(Ended { program, run }))
@@ -218,13 +218,13 @@ impl Engine {
         };
         let logged = self.policy.repeats_often.then(|| lease.log(program, time_of_day_s));
         let mut result = self.run_on(lease, program, number, &self.options, Recorded::Always).await?;
-        result.trail.time_of_day_s = time_of_day_s;
+        result.check_log.time_of_day_s = time_of_day_s;
         self.note_broken_requests(lease);
-        let company = match logged {
-            Some(logged) if result.failure.is_some() => lease.company_of(&logged),
+        let other_programs = match logged {
+            Some(logged) if result.failure.is_some() => lease.other_programs_of(&logged),
             _ => Vec::new(),
         };
-        Ok(FirstRun { result, company })
+        Ok(FirstRun { result, other_programs })
     }
 
     /// Runs a program with the company that it asks for: at the same time on a shared process, and otherwise after it.
@@ -236,18 +236,18 @@ impl Engine {
         options: &Options,
         recorded: Recorded,
     ) -> Result<CaseResult, TargetLost> {
-        let mut company = Vec::new();
-        for other in &program.circumstances.company {
-            company.push(Box::pin(self.run_as_company(lease, other)));
+        let mut other_programs = Vec::new();
+        for other in &program.circumstances.other_programs {
+            other_programs.push(Box::pin(self.run_as_other_program(lease, other)));
         }
         let own = self.run_doubting_clock(lease, program, number, options, recorded);
         let mut leftovers = Vec::new();
         if !self.pool.is_shared() {
-            for other in company.drain(..) {
+            for other in other_programs.drain(..) {
                 leftovers.push(other.await?);
             }
         }
-        let (of_concurrent, mut result) = futures::try_join!(try_join_all(company), own)?;
+        let (of_concurrent, mut result) = futures::try_join!(try_join_all(other_programs), own)?;
         result.leftovers.extend(leftovers.into_iter().chain(of_concurrent).flatten());
         // A restart may have corrupted the store.
         if result.failure.is_some() && program.has_restarts() {
@@ -257,7 +257,7 @@ impl Engine {
     }
 
     /// Runs a program only for what it does to the service. Returns the resources that it could not delete.
-    async fn run_as_company(&self, lease: &Lease<'_>, program: &Program) -> Result<Vec<String>, TargetLost> {
+    async fn run_as_other_program(&self, lease: &Lease<'_>, program: &Program) -> Result<Vec<String>, TargetLost> {
         lease.wait_until(program.circumstances.time_of_day_s).await;
         let seat = Seat { slot: &Slot::default(), ..lease.seat() };
         let options = self.options_without_resume();

@@ -191,9 +191,10 @@ impl Engine {
 
     async fn second_run(&self, reason: SecondRunReason, ended: &mut Ended<'_>) -> Result<(), TargetLost> {
         let (shared, first) = (&self.options.shared, ended.run.result.clone());
-        let program = ended
-            .program
-            .under(Circumstances { time_of_day_s: first.trail.time_of_day_s, ..ended.program.circumstances.clone() });
+        let program = ended.program.under(Circumstances {
+            time_of_day_s: first.check_log.time_of_day_s,
+            ..ended.program.circumstances.clone()
+        });
         shared.note_second_run(Some(&program.id));
         ended.run.result = match reason {
             SecondRunReason::Crash => self.isolate_crash(&program, first).await?,
@@ -207,7 +208,7 @@ impl Engine {
                 let second = self.run_after(&program, &first).await?;
                 combined(first, second)
             }
-            SecondRunReason::Failure => self.explained(&program, &ended.run.company, first).await?,
+            SecondRunReason::Failure => self.explained(&program, &ended.run.other_programs, first).await?,
             SecondRunReason::FlakyCase => self.repeat_flaky_case(&program, first).await?,
         };
         shared.note_second_run(None);
@@ -229,11 +230,11 @@ impl Engine {
     async fn explained(
         &self,
         program: &Program,
-        company: &[Arc<Program>],
+        other_programs: &[Arc<Program>],
         first: CaseResult,
     ) -> Result<CaseResult, TargetLost> {
         let recheck = |second: &CaseResult| Recheck::of_all(&first, second);
-        let (explanation, second) = self.explain(program, company, recheck).await?;
+        let (explanation, second) = self.explain(program, other_programs, recheck).await?;
         let mut result = combined(first, second);
         if let Some(note) = explanation.note() {
             result.add_note(&note);

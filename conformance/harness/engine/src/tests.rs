@@ -199,9 +199,9 @@ async fn a_second_run_that_ends_before_the_check_says_nothing_about_it() {
 async fn a_saved_case_runs_at_its_time_of_day_and_beside_its_company() {
     let defect =
         |operations: &[String], now_s: f64| follows_imports(operations, now_s) && (now_s / HOUR_S) as u64 % 24 == 23;
-    let company = json!([{ "title": "t", "steps": [{ "call": "ListImports" }] }]);
+    let other_programs = json!([{ "title": "t", "steps": [{ "call": "ListImports" }] }]);
     for (hour, beside, verdict) in
-        [(23, &company, Verdict::Fail), (22, &company, Verdict::Pass), (23, &json!([]), Verdict::Pass)]
+        [(23, &other_programs, Verdict::Fail), (22, &other_programs, Verdict::Pass), (23, &json!([]), Verdict::Pass)]
     {
         let found =
             json!({ "causes": [], "tier": "data", "shrunk": false, "time_of_day_s": hour * 3_600, "beside": beside });

@@ -21,7 +21,7 @@ pub use lookback_gate::baseline::table::Damage;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::story::Told;
+use crate::failure_report::Told;
 pub use crate::verdict::Verdict;
 use crate::verdict::reason::{Reason, ReasonKind};
 pub use assertion::{Assertion, FROM_MODEL, VariableSource};
@@ -266,7 +266,7 @@ pub enum Blamed {
     LiveTable,
     /// A kind of [`Self::LiveTable`]: a write of this item was wrongly rejected or accepted, so nothing was lost.
     MisansweredWrite,
-    /// The items came back by a path, and no control says whether the live table had them right.
+    /// The items came back by a path, and no source scan says whether the live table had them right.
     Unjudged,
 }
 
@@ -342,7 +342,7 @@ impl Finding {
         Self { step, kind, reason_kind: why.kind, ..Self::at("", Wanted::Items, Got::Words(why.text)) }
     }
 
-    /// The finding as a story tells it. See [`Self::plainer`].
+    /// The finding as a failure report tells it. See [`Self::plainer`].
     pub fn narrowed(&self) -> Cow<'_, Self> {
         let Some(inner) = &self.plainer else {
             return Cow::Borrowed(self);

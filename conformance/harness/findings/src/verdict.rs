@@ -1,27 +1,30 @@
 //! The result of a case.
 
+pub mod check_log;
 pub mod coverage;
 mod losses;
 pub mod reason;
 mod throttles;
-pub mod trail;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::finding::{Blamed, Finding, Findings, Kind, Tier};
 use crate::words;
+pub use check_log::CheckLog;
 pub use losses::{SeenLoss, UNREPEATED};
 use reason::{Reason, ReasonKind};
 pub use throttles::Throttles;
-pub use trail::Trail;
 
 /// The one word for what has neither passed nor failed.
 pub const NOT_JUDGED: &str = "not judged";
 
 /// The verdict of a case. A case that passes or fails counts as *attempted*.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema, strum::IntoStaticStr,
+)]
 #[serde(rename_all = "lowercase")]
+#[strum(serialize_all = "kebab-case")]
 pub enum Verdict {
     /// Every expectation held.
     Pass,
@@ -52,14 +55,7 @@ impl Verdict {
 
     /// The verdict's name in files.
     pub fn word(self) -> &'static str {
-        match self {
-            Self::Pass => "pass",
-            Self::Fail => "fail",
-            Self::Unsupported => "unsupported",
-            Self::Indeterminate => "indeterminate",
-            Self::Unspecified => "unspecified",
-            Self::Pending => "pending",
-        }
+        self.into()
     }
 }
 
@@ -86,7 +82,7 @@ pub struct CaseResult {
     pub leftovers: Vec<String>,
     /// Real time that the case took, in seconds.
     pub took_s: f64,
-    pub trail: Trail,
+    pub check_log: CheckLog,
     /// The losses that its runs have seen, whatever has become of its verdict. No file keeps them.
     pub losses: Vec<SeenLoss>,
 }
@@ -102,7 +98,7 @@ impl CaseResult {
             observed: Vec::new(),
             leftovers: Vec::new(),
             took_s: 0.0,
-            trail: Trail::default(),
+            check_log: CheckLog::default(),
             losses: Vec::new(),
         }
     }
@@ -166,7 +162,7 @@ impl CaseResult {
     }
 
     /// Whether wrong items are not judged, and no path is blamed anyway.
-    pub fn lacks_controls(&self) -> bool {
+    pub fn lacks_source_scans(&self) -> bool {
         let data = self.failure.iter().flat_map(Findings::counted);
         let blames = Vec::from_iter(data.filter(|it| it.shows_wrong_items()).map(|it| it.blamed));
         blames.contains(&Blamed::Unjudged) && !blames.iter().any(|it| matches!(it, Blamed::Path(_)))

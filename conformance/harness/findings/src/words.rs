@@ -4,15 +4,14 @@
 
 use std::sync::LazyLock;
 
-use lookback_client::Operation;
-use lookback_client::shortened;
+use lookback_client::{Operation, shortened};
 use lookback_command::counted;
 use regex::Regex;
 use serde_json::Value;
 
-use crate::finding::phrases;
 use crate::finding::{
     Blamed, Finding, Findings, Got, Insight, Kind, Mismatch, Place, Read, ReadBy, Reply, Shown, StepKind, Tier, Wanted,
+    phrases,
 };
 
 /// How many findings a summary shows, and how many characters of each.
@@ -211,7 +210,7 @@ fn insight_words(insight: &Insight) -> String {
         }
         Insight::Failure { code, message } => format!("the service reports {}", failed(code, message)),
         Insight::Harm(harm) => harm.words(),
-        Insight::Story { sentence, .. } | Insight::Generated(sentence) => sentence.clone(),
+        Insight::Scenario { sentence, .. } | Insight::Generated(sentence) => sentence.clone(),
     }
 }
 
@@ -228,7 +227,7 @@ pub fn writes(finding: &Finding) -> &[String] {
         other => other.as_ref(),
     };
     match of_items {
-        Some(Insight::Story { writes, .. }) => writes,
+        Some(Insight::Scenario { writes, .. }) => writes,
         _ => &[],
     }
 }
@@ -266,7 +265,7 @@ pub fn summary(findings: &Findings) -> String {
 /// Whether [`insight`] does more than count the wrong items.
 pub fn names_cause(finding: &Finding) -> bool {
     match &finding.insight {
-        Some(Insight::Story { names_cause, .. }) => *names_cause,
+        Some(Insight::Scenario { names_cause, .. }) => *names_cause,
         other => other.is_some(),
     }
 }
@@ -277,7 +276,9 @@ pub fn has_no_known_cause(finding: &Finding) -> bool {
         && finding.shows_wrong_items()
         && matches!(
             finding.insight,
-            None | Some(Insight::Story { .. } | Insight::Generated(_) | Insight::NoManifest | Insight::EarlierRead(_))
+            None | Some(
+                Insight::Scenario { .. } | Insight::Generated(_) | Insight::NoManifest | Insight::EarlierRead(_)
+            )
         )
 }
 

@@ -103,7 +103,7 @@ pub struct Entry {
     pub headline: Option<String>,
     /// The calls that lead to the example.
     #[serde(skip)]
-    pub events: Vec<lookback_reporting::story::Event>,
+    pub events: Vec<lookback_reporting::failure_report::Event>,
 }
 
 impl Entry {

@@ -1,7 +1,7 @@
 //! The release that has written a file of expectations of `explore` or `soak`.
 //!
-//! Such a file lists what one seed has shown, and a seed draws the same calls only within one release. So a cause that
-//! the file of another release does not list may be an old defect which its seed did not reach. That is neither a
+//! Such a file lists what one seed has shown, and a seed generates the same calls only within one release. So a cause
+//! that the file of another release does not list may be an old defect which its seed did not reach. That is neither a
 //! regression nor a pass.
 
 /// What a file records as its release.

@@ -58,7 +58,7 @@ fn print_checksums() {
     let faults = [Fault::OF_NETWORK.as_slice(), &[Fault::CleanStop, Fault::Kill]].concat();
     for seed in 0..SEED_COUNT {
         for number in 0..PROGRAMS_PER_SEED {
-            // Bursts take long to draw, so only the first seed has them.
+            // Bursts take long to generate, so only the first seed has them.
             let has_small_data = seed > 0;
             let plan = ProgramPlan::new(seed, number, has_small_data);
             let with_fault = plan.clone().with_one_of(&faults);

@@ -4,7 +4,6 @@
 //! `examples/write.rs` writes their steps to `corpus/stories/`, and the catalogue reads only those files. So an edit
 //! here changes no test case until they are written again.
 
-use crate::random_program::{expiry, large_text};
 use lookback_machine::machine::Purpose;
 use lookback_machine::object::{ImportEncoding, ImportFormat};
 use lookback_machine::operation::{Operation, Setting};
@@ -13,6 +12,8 @@ use lookback_machine::sample::{TABLE, import, item, key, object, put, with_expir
 use lookback_machine::state::MachineState;
 use lookback_machine::state::expiry::EXPIRES;
 use lookback_machine::{Feature, Machine, Path, Script};
+
+use crate::random_program::{expiry, large_text};
 
 /// An expiry time about 11 days ahead, so that no item expires during the scenario.
 const DISTANT_EXPIRY_S: i64 = 1_000_000;

@@ -8,6 +8,7 @@
 //! | `fixed` | the fixed scenarios that `corpus/stories/` stores |
 //!
 //! The crate is as pure as `model/`: within a release, a seed always gives the same program.
+#![allow(clippy::indexing_slicing, reason = "it makes its own indexes, so a wrong one is a bug")]
 
 mod fixed;
 mod random_program;

@@ -1,4 +1,4 @@
-//! Generates ("draws") the random programs that `explore` runs. The entry point is [`ProgramPlan::script`].
+//! Generates the random programs that `explore` runs. The entry point is [`ProgramPlan::script`].
 //!
 //! A program uses only a few similar table names, keys and prefixes (its [`World`]), so that its operations often
 //! collide. The [`ProgramPlan`] selects one of five kinds of program:
@@ -8,11 +8,11 @@
 //! | usual | `deck` | They are dealt from a shuffled deck, so that a short run has each. |
 //! | burst | `bursts` | It has much data, or every form of one thing. |
 //! | aimed | `aim` | It works through the [goals](lookback_machine::Goal) that its run has not tried yet, such as a kill during an export. |
-//! | ordinary | `ordinary` | It has everyday data, and takes events through each path. `check` draws such programs by an [`OrdinaryPlan`]. |
+//! | ordinary | `ordinary` | It has everyday data, and takes events through each path. `check` generates such programs by an [`OrdinaryPlan`]. |
 //! | on a real clock | `real_clock` | They are dealt or come from a burst, around the one long wait that there is time for. |
 //!
-//! The other modules each add methods to [`Draw`] for one kind of operation, or for its keys and values. Those methods
-//! need not check that an operation is possible, because [`Draw::apply`] skips it if it is not.
+//! The other modules each add methods to [`Generator`] for one kind of operation, or for its keys and values. Those
+//! methods need not check that an operation is possible, because [`Generator::apply`] skips it if it is not.
 //!
 //! All choices come from one seeded generator. Adding, removing or reordering a random call therefore changes the
 //! program of every seed. The percentages and weights are only tuning: any value gives valid programs.
@@ -63,15 +63,15 @@ use lookback_machine::state::MachineState;
 use lookback_machine::{Feature, Known, Machine};
 
 /// A function that adds a few random operations to the program, usually on the given table.
-type Generator = fn(&mut Draw, Name);
+type AddOperations = fn(&mut Generator, Name);
 
-/// A random program while it is drawn.
-struct Draw {
+/// A random program while it is generated.
+struct Generator {
     rng: SeededRng,
     machine: Machine,
     world: World,
     /// The generators that have not been dealt yet.
-    deck: Vec<Generator>,
+    deck: Vec<AddOperations>,
     /// How many long waits have seen items expire.
     expiry_wait_count: usize,
     /// The table that most operations use, so that they interact.
@@ -83,7 +83,7 @@ struct Draw {
     planned_refusal: Option<PlannedRefusal>,
 }
 
-impl Draw {
+impl Generator {
     fn new(plan: &ProgramPlan) -> Self {
         let mut rng = SeededRng::new(plan.seed, plan.number);
         let mut state = MachineState::new(plan.features.clone());

@@ -1,4 +1,4 @@
-//! Programs that stay within the documented rates and quotas, in drawn patterns. A service may refuse none of their
+//! Programs that stay within the documented rates and quotas, in generated patterns. A service may refuse none of their
 //! calls for a limit.
 //!
 //! They need no state machine, because they compare no items.
@@ -11,16 +11,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use lookback_case_format::case::TableSpec;
 use lookback_case_format::program::build::body;
 use lookback_case_format::program::{Action, Call, Program};
-use lookback_client::Need;
-use lookback_client::Operation as Api;
+use lookback_client::{Need, Operation as Api};
+use lookback_machine::Feature;
+use lookback_machine::time::POLL_S_MAX;
 use lookback_traffic::rng::SeededRng;
 use serde_json::json;
 
-use lookback_machine::Feature;
-use lookback_machine::time::POLL_S_MAX;
-
 /// What a program tries, the plainest first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum RateKind {
     Patterns,
     Restores,
@@ -31,11 +30,7 @@ impl RateKind {
     pub const ALL: [Self; 3] = [Self::Patterns, Self::Restores, Self::Exports];
 
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Patterns => "patterns",
-            Self::Restores => "restores",
-            Self::Exports => "exports",
-        }
+        self.into()
     }
 }
 
@@ -48,31 +43,31 @@ pub fn rate_program(
     wait_s_max: Option<i64>,
 ) -> Option<Program> {
     let has = |feature| features.contains(&feature);
-    let draw = Draw {
+    let generator = Generator {
         kind,
         random: SeededRng::new(seed, kind as u64),
         has_point_in_time: has(Feature::PointInTime),
         wait_s_max,
     };
     let program = match kind {
-        RateKind::Patterns if has(Feature::Backups) => draw.patterns_program()?,
-        RateKind::Restores if has(Feature::Backups) => draw.restores_program(),
-        RateKind::Exports if has(Feature::Exports) => draw.exports_program(),
+        RateKind::Patterns if has(Feature::Backups) => generator.patterns_program()?,
+        RateKind::Restores if has(Feature::Backups) => generator.restores_program(),
+        RateKind::Exports if has(Feature::Exports) => generator.exports_program(),
         _ => return None,
     };
     let has_time = wait_s_max.is_none_or(|it| program.waits_s() <= it as f64);
     has_time.then_some(program)
 }
 
-/// What one program is drawn from.
-struct Draw {
+/// What one program is generated from.
+struct Generator {
     kind: RateKind,
     random: SeededRng,
     has_point_in_time: bool,
     wait_s_max: Option<i64>,
 }
 
-impl Draw {
+impl Generator {
     fn has_movable_clock(&self) -> bool {
         self.wait_s_max.is_none()
     }

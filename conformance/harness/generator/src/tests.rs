@@ -9,17 +9,16 @@ mod real_clock;
 mod refusals;
 
 use lookback_case_format::program::Action;
-use serde_json::Value;
-
 use lookback_machine::machine::Purpose;
 use lookback_machine::operation::Operation;
 use lookback_machine::sample::create_table;
 use lookback_machine::state::MachineState;
 use lookback_machine::{Feature, Machine};
+use serde_json::Value;
 
 /// An arbitrary seed, for tests that need any random program.
 const SEED: u64 = 7;
-/// Values for the parameter `has_small_data` of a plan. Small data makes a program quick to draw.
+/// Values for the parameter `has_small_data` of a plan. Small data makes a program quick to generate.
 const SMALL_DATA: bool = true;
 const FULL_DATA: bool = false;
 

@@ -1,7 +1,7 @@
 //! Compares the runs of one case on two builds of a service.
 //!
-//! [`CheckedRun`] turns the [trail](lookback_findings::verdict::Trail) and the findings of a run into [`CheckResults`],
-//! which say what is worse.
+//! [`CheckedRun`] turns the [check log](lookback_findings::verdict::CheckLog) and the findings of a run into
+//! [`CheckResults`], which say what is worse.
 
 pub mod cause;
 pub mod harm;
@@ -15,8 +15,8 @@ use std::sync::Arc;
 
 use lookback_case_format::case::Case;
 use lookback_findings::finding::{Finding, Findings, Got, Kind, Place, Tier, WrongPart, checksum};
-pub use lookback_findings::verdict::trail::CheckId;
-use lookback_findings::verdict::trail::{CheckSubject, RunEnding};
+pub use lookback_findings::verdict::check_log::CheckId;
+use lookback_findings::verdict::check_log::{CheckSubject, RunEnding};
 use lookback_findings::verdict::{CaseResult, SeenLoss, Verdict};
 use lookback_findings::words::{self, plain_names};
 use lookback_gate::baseline::table::{BaselineRow, Loss};
@@ -88,7 +88,7 @@ pub struct CheckedRun {
 
 /// Adds a finding to the result of its check.
 fn add_finding(checks: &mut BTreeMap<CheckId, CheckedResult<RunDefect>>, finding: &Finding, run: &CaseResult) {
-    let trail = &run.trail;
+    let check_log = &run.check_log;
     // That a job has not returned its items is the defect of the step that has failed.
     if finding.kind == Kind::NotReturned {
         return;
@@ -99,8 +99,8 @@ fn add_finding(checks: &mut BTreeMap<CheckId, CheckedResult<RunDefect>>, finding
     let is_loss = run.losses.iter().any(|it| *it.finding == *finding);
     let tier = if is_loss { Tier::Data } else { tier };
     let is_of_step = id.subject == CheckSubject::Step;
-    let is_blocking = is_of_step && trail.blocking_steps.contains(&id.position);
-    let is_last = is_of_step && trail.ending == Some(RunEnding::At(id.position.clone()));
+    let is_blocking = is_of_step && check_log.blocking_steps.contains(&id.position);
+    let is_last = is_of_step && check_log.ending == Some(RunEnding::At(id.position.clone()));
     let is_status = finding.pointer().is_some_and(|it| it.ends_with("Status"));
     let has_failed = is_status && finding.got.string().is_some_and(|it| it == "FAILED");
     let is_incidental = id.is_incidental();
@@ -113,7 +113,7 @@ fn add_finding(checks: &mut BTreeMap<CheckId, CheckedResult<RunDefect>>, finding
     } else if has_failed {
         (Loss::Part, tier.min(Tier::Behaviour))
     } else {
-        return places::add(checked, &finding, tier, trail, is_incidental);
+        return places::add(checked, &finding, tier, check_log, is_incidental);
     };
     // A step that admits a loss is wrong as a whole.
     checked.admitted = checked.admitted.max(admitted);
@@ -123,29 +123,29 @@ fn add_finding(checks: &mut BTreeMap<CheckId, CheckedResult<RunDefect>>, finding
 
 /// The result of each check that a run has made.
 fn checks_of(run: &CaseResult) -> BTreeMap<CheckId, CheckedResult<RunDefect>> {
-    let trail = &run.trail;
+    let check_log = &run.check_log;
     let mut checks = BTreeMap::new();
     // A run that has come to its end and has no verdict, such as by a clock that stood, has withdrawn all its results.
-    if run.verdict == Verdict::Indeterminate && trail.ending.is_none() {
+    if run.verdict == Verdict::Indeterminate && check_log.ending.is_none() {
         return checks;
     }
     let reported = run.failure.iter().flat_map(|it| it.counted());
-    for finding in reported.chain(&trail.further_findings) {
+    for finding in reported.chain(&check_log.further_findings) {
         add_finding(&mut checks, finding, run);
     }
-    for (id, check) in &trail.checks {
+    for (id, check) in &check_log.checks {
         if !check.has_findings || checks.contains_key(id) {
             let keys = check.unchecked_keys.iter();
             let keys = keys.map(|it| vec![ITEMS.to_owned(), it.clone()]);
             checks.entry(id.clone()).or_default().unchecked = keys.collect();
         }
     }
-    for position in &trail.unread_exports {
+    for position in &check_log.unread_exports {
         if let Some(checked) = checks.get_mut(&CheckId::of_step(position)) {
             checked.unchecked.insert(vec![FORMAT.to_owned()]);
         }
     }
-    for job in &trail.jobs {
+    for job in &check_log.jobs {
         jobs::note_loss(job, &mut checks);
     }
     checks
@@ -155,8 +155,8 @@ impl CheckedRun {
     pub fn new(run: CaseResult) -> Self {
         let results = CheckResults {
             checks: checks_of(&run),
-            omitted: run.trail.omitted_indexes.clone(),
-            calls: run.trail.calls.clone(),
+            omitted: run.check_log.omitted_indexes.clone(),
+            calls: run.check_log.calls.clone(),
         };
         Self { run, results }
     }
@@ -179,7 +179,7 @@ impl CheckedRun {
             let checked = self.results.checks.get(&CheckId::of_step(position));
             checked.is_some_and(CheckedResult::is_wrong)
         };
-        match &self.run.trail.ending {
+        match &self.run.check_log.ending {
             _ if self.is_indeterminate() => true,
             Some(RunEnding::At(position)) => !is_wrong(position),
             Some(RunEnding::PreconditionUnmet) => true,
@@ -190,25 +190,26 @@ impl CheckedRun {
 
     /// Whether the run has ended for a reason that says nothing about the service, such as a time-out.
     pub fn is_indeterminate(&self) -> bool {
-        self.run.verdict == Verdict::Indeterminate || self.run.trail.ending == Some(RunEnding::Indeterminate)
+        self.run.verdict == Verdict::Indeterminate || self.run.check_log.ending == Some(RunEnding::Indeterminate)
     }
 
     /// Whether the run is unfinished, and lacks results that the other has.
     pub fn is_behind(&self, other: &Self) -> bool {
         // A repair may reject a step on the way to a behaviour that neither build has.
-        let loses_nothing = self.run.trail.ending == Some(RunEnding::PreconditionUnmet) && !other.is_right_beyond(self);
+        let loses_nothing =
+            self.run.check_log.ending == Some(RunEnding::PreconditionUnmet) && !other.is_right_beyond(self);
         self.is_unfinished() && !loses_nothing && !self.results.has_come_as_far_as(&other.results)
     }
 
     /// Whether it has come to its end, and behaves right in all that the other run has not reached.
     fn is_right_beyond(&self, other: &Self) -> bool {
         let differences = self.results.differences(&other.results, Tier::Behaviour);
-        self.run.trail.ending.is_none() && differences.iter().all(|it| it.other.is_some())
+        self.run.check_log.ending.is_none() && differences.iter().all(|it| it.other.is_some())
     }
 
     /// Whether a time-out, a throttle or the like has kept it from results. A crash is a result.
     pub fn was_unavailable(&self) -> bool {
-        self.is_indeterminate() && self.run.trail.calls.fatal.is_none()
+        self.is_indeterminate() && self.run.check_log.calls.fatal.is_none()
     }
 
     /// Why the run has ended early, for people.

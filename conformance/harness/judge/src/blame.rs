@@ -1,11 +1,11 @@
-//! Decides whose fault a wrong item is, from the case and its [transcript](crate::transcript) alone.
+//! Decides whose fault a wrong item is, from the case and its [tracker](crate::tracker) alone.
 //!
-//! An item is a path's fault if it differs from what the case expects *and* from the control: what the table showed
-//! before the path got it. It is the live table's if the control has that very item wrong in the same way. Without such
-//! evidence it is [not judged](Blamed::Unjudged). Evidence that can still be had is returned as a
-//! [`Lack`](crate::transcript::readings::Lack).
+//! An item is a path's fault if it differs from what the case expects *and* from the source scan: what the table showed
+//! before the path got it. It is the live table's if the source scan has that very item wrong in the same way. Without
+//! such evidence it is [not judged](Blamed::Unjudged). Evidence that can still be had is returned as a
+//! [`Lack`](crate::tracker::readings::Lack).
 //!
-//! | what came back | its control | decided in |
+//! | what came back | its source scan | decided in |
 //! | --- | --- | --- |
 //! | a restored table, an export, the import of an export | the source table; for a period, at both ends | [`trace`] |
 //! | an import of uploaded files, a copy that was written to | a twin | [`trace`] |
@@ -13,8 +13,8 @@
 //! | an export that has to match a pattern, or an earlier read | none: the live table has to be right | [`indirect`] |
 //! | a table, after a path has had it, or after a wait or a removal | the same table before | [`source`] |
 //!
-//! [`live`] judges the controls themselves. [`strength`] finds the clause that a finding breaks, and how well that is
-//! supported.
+//! [`live`] judges the source scans themselves. [`strength`] finds the clause that a finding breaks, and how well that
+//! is supported.
 
 pub mod indirect;
 pub mod live;
@@ -29,16 +29,15 @@ use lookback_case_format::case::ItemsStep;
 use lookback_case_format::program::{Action, Program};
 use lookback_case_format::recovery_paths;
 use lookback_findings::equality::{are_equal, differing_names, equal};
-use lookback_findings::finding::{Blamed, Finding, Findings, Insight, Kind, Place};
-use lookback_findings::finding::{StepId, StepKind, Tier};
+use lookback_findings::finding::{Blamed, Finding, Findings, Insight, Kind, Place, StepId, StepKind, Tier};
 use serde_json::Value;
 
 use crate::judge::wrong::ComparedItems;
-use crate::transcript::{State, Transcript};
+use crate::tracker::{State, TableTracker};
 
 /// The blame for an item that is wrong in a table whose writes are the cause.
-fn of_live_table(transcript: &Transcript, state: State, key: &Value) -> Blamed {
-    match transcript.is_misanswered(state, key) {
+fn of_live_table(tracker: &TableTracker, state: State, key: &Value) -> Blamed {
+    match tracker.is_misanswered(state, key) {
         true => Blamed::MisansweredWrite,
         false => Blamed::LiveTable,
     }

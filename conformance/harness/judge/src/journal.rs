@@ -7,14 +7,15 @@
 //! | --- | --- |
 //! | [`mismatches`] | the failures, and the comparisons of items that they have prevented |
 //! | [`result`] | the verdict |
-//! | [`trail`] | which checks ran, for the comparison of two builds |
+//! | [`check_log`] | which checks ran, for the comparison of two builds |
 //! | [`events`] | the few requests that a report shows to explain a failure |
-//! | [`transcript`](crate::transcript) | what was written to each table |
+//! | [`tracker`](crate::tracker) | what was written to each table |
 //!
 //! A *job* is a backup, a restore, an export or an import. A case with a very long wait may be *suspended*: its state
 //! is saved, and a later invocation of Lookback *resumes* it.
 
 mod assertions;
+mod check_log;
 mod events;
 mod feeds;
 pub mod mismatches;
@@ -22,23 +23,21 @@ mod relevance;
 mod result;
 mod split;
 mod timeline;
-mod trail;
 pub mod wire;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use lookback_client::Operation;
-use lookback_client::Unreachable;
 use lookback_client::s3::S3Error;
+use lookback_client::{Operation, Unreachable};
+use lookback_findings::failure_report::S3File;
 use lookback_findings::finding::{Findings, StepId};
-use lookback_findings::story::S3File;
 use lookback_findings::verdict::Observed;
+use lookback_findings::verdict::check_log::{CheckSubject, LoggedExchange, NotCompared};
 use lookback_findings::verdict::reason::{Reason, ReasonKind};
-use lookback_findings::verdict::trail::{CheckSubject, NotCompared, TrailExchange};
 use serde_json::Value;
 
-use crate::transcript::evidence::TableEvidence;
+use crate::tracker::evidence::TableEvidence;
 use mismatches::Mismatches;
 
 #[derive(Debug, Default)]
@@ -78,10 +77,10 @@ pub enum Fact {
     /// The name and value of something that was read from a clock, or from the state that cases share. A recording
     /// needs these to replay the run.
     Input(String, Value),
-    /// Something that the [transcript](crate::transcript) needs to know.
+    /// Something that the [tracker](crate::tracker) needs to know.
     Evidence(TableEvidence),
     /// The request and the response by which the step is judged.
-    Exchange(TrailExchange),
+    Exchange(LoggedExchange),
     /// A check has run, and the [`CheckSubject`] says what it has examined. It has passed unless a `Wrong` says
     /// otherwise. The set has the keys, in their canonical text form, of the items that it could not judge.
     Checked(CheckSubject, BTreeSet<String>),
@@ -91,8 +90,8 @@ pub enum Fact {
     Observed(String),
     /// The most recent failure prevented a comparison of items.
     NotCompared(Gap),
-    /// The fields of a response were not [compared](lookback_differential_fields::fields) with the reference model's, for this
-    /// reason.
+    /// The fields of a response were not [compared](lookback_differential_fields::fields) with the reference model's,
+    /// for this reason.
     FieldsNotCompared(NotCompared),
     /// The files of an export could not be read, so its format is not judged.
     UnreadExport,
@@ -150,8 +149,9 @@ pub struct SentCall {
 pub enum Sender {
     /// A step of the case.
     Step,
-    /// The runner, which sends control requests to decide what to blame for a failure. They are not part of the case.
-    Control,
+    /// The runner, which sends source scan requests to decide what to blame for a failure. They are not part of the
+    /// case.
+    SourceScan,
     /// A request to S3, a read of the service's clock, or the clean-up.
     Other,
 }

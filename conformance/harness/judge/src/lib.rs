@@ -6,7 +6,7 @@
 //! | --- | --- |
 //! | [`judge`] | compares responses and items with a case |
 //! | [`stored`] | findings and results as files hold them |
-//! | [`transcript`] | what a case has done to its tables, and what they showed |
+//! | [`tracker`] | what a case has done to its tables, and what they showed |
 //! | [`blame`] | whether a wrong item is the fault of a recovery or of its source table |
 //! | [`journal`] | all that has happened in a run, from which its result and its recording follow |
 //! | [`baseline`] | the same case on another build |
@@ -19,4 +19,4 @@ pub mod blame;
 pub mod journal;
 pub mod judge;
 pub mod stored;
-pub mod transcript;
+pub mod tracker;

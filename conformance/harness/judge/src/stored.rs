@@ -84,7 +84,7 @@ impl From<&StoredResult> for CaseResult {
             verdict: it.verdict,
             reason: it.reason.clone().map(reason::read),
             failure: it.failure.as_ref().map(Findings::from),
-            trail: Default::default(),
+            check_log: Default::default(),
             losses: Vec::new(),
             observed: it.observed.clone(),
             leftovers: it.leftovers.clone(),

@@ -7,7 +7,8 @@ use serde_json::{Value, json};
 use crate::Item;
 
 /// A type that the attribute of a key can have: bytes, a number or a string.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
+#[strum(serialize_all = "SCREAMING_SNAKE_CASE")]
 pub enum Scalar {
     B,
     N,
@@ -17,11 +18,7 @@ pub enum Scalar {
 impl Scalar {
     /// Its name in DynamoDB JSON.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::B => "B",
-            Self::N => "N",
-            Self::S => "S",
-        }
+        self.into()
     }
 
     pub fn from_name(name: &str) -> Option<Self> {

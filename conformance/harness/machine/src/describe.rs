@@ -28,7 +28,8 @@ impl Machine {
         let tables = &self.state.tables;
         let offers_expiry = tables.iter().any(|it| it.expiry_attribute.is_some());
         let offers_tags = tables.iter().any(|it| it.requested.get("Tags").is_some());
-        // `number_count` counts the unique names generated so far. It serves here to pick tables without a random draw.
+        // `number_count` counts the unique names generated so far. It serves here to pick tables without a random
+        // generate.
         let is_turn_of_recovery = self.number_count.is_multiple_of(RECOVERY_CHECK_INTERVAL);
         if offers_expiry {
             self.check_no_time_to_live(copy);

@@ -28,6 +28,7 @@
 //! whereas a whole case has to exist before it is sent to two builds, and shrinking works on the calls of any case.
 //!
 //! An *instant* is a time that a program saves, in order to restore or export it later.
+#![allow(clippy::indexing_slicing, reason = "it makes its own indexes, so a wrong one is a bug")]
 
 pub mod apply;
 pub mod attribute;

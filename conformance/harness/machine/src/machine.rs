@@ -28,10 +28,10 @@ pub enum Purpose {
     /// A short test of whether a service offers a feature. If the service rejects a setting, the result is
     /// "unsupported", not a failure. It too reads back only what it is meant to test.
     Probe,
-    /// It is drawn at random, and also reads back settings, descriptions and the order of indexes.
+    /// It is generated at random, and also reads back settings, descriptions and the order of indexes.
     Random,
-    /// It is drawn at random, and asserts only that items and backups can be recovered. Any other failure would just
-    /// cut it short.
+    /// It is generated at random, and asserts only that items and backups can be recovered. Any other failure would
+    /// just cut it short.
     Ordinary,
 }
 
@@ -103,8 +103,8 @@ impl Machine {
         match self.purpose {
             // These are written without knowing what the service offers.
             Purpose::Fixed | Purpose::Probe => true,
-            // It is drawn after the probes, without the features that they found missing. But on a real clock, a probe
-            // may have run out of time before it could tell.
+            // It is generated after the probes, without the features that they found missing. But on a real clock, a
+            // probe may have run out of time before it could tell.
             Purpose::Random | Purpose::Ordinary => self.state.has_real_clock(),
         }
     }

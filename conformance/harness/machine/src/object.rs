@@ -18,8 +18,10 @@ use crate::step::{BUCKET, without_nulls};
 /// How many bytes at the start of a file a reader looks at to guess its character encoding.
 const SNIFFED_BYTE_COUNT: usize = 4;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "SCREAMING_SNAKE_CASE")]
 pub enum ImportFormat {
+    #[strum(serialize = "DYNAMODB_JSON")]
     Json,
     Ion,
     Csv,
@@ -28,11 +30,7 @@ pub enum ImportFormat {
 impl ImportFormat {
     /// Its name in requests.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Json => "DYNAMODB_JSON",
-            Self::Ion => "ION",
-            Self::Csv => "CSV",
-        }
+        self.into()
     }
 }
 

@@ -1,5 +1,5 @@
 //! The *probe* of each feature: a short program on simple items that shows whether a service offers the feature, and
-//! whether it works at all. `explore` runs the probes before it draws random programs.
+//! whether it works at all. `explore` runs the probes before it generates random programs.
 //!
 //! `operations` lists what each probe does. This file turns that into a script, either for a clock that can be advanced
 //! or for a real one. Some scripts end with a *question*: one more request, whose response shows whether the feature is

@@ -25,7 +25,7 @@ const VALUES: &str = "ExpressionAttributeValues";
 /// The fields of a request that select items or attributes.
 pub const EXPRESSION_FIELDS: [&str; 3] = ["KeyConditionExpression", "FilterExpression", "ProjectionExpression"];
 
-/// The stream of a filter's seed from which its expressions are drawn.
+/// The stream of a filter's seed from which its expressions are generated.
 const FILTER_STREAM: u64 = 0;
 /// The number of the partition key that a filtered export selects. Many keys of a program share it.
 const SELECTED_PARTITION: u64 = 1;
@@ -43,7 +43,8 @@ pub struct ExportFilter {
     pub expressions: Expressions,
     /// Whether it selects one partition, which many keys of a program share.
     pub has_key_condition: bool,
-    /// The seed that draws its expressions. Without one, it has a fixed, simple filter, and perhaps such a projection.
+    /// The seed that generates its expressions. Without one, it has a fixed, simple filter, and perhaps such a
+    /// projection.
     pub seed: Option<u64>,
 }
 
@@ -96,14 +97,14 @@ impl ReadExpressions {
         Self::of(input)
     }
 
-    /// Draws expressions. The filter names none of the `keys`, since a Query forbids that. The projection keeps them,
-    /// so that items can be told apart.
+    /// Generates expressions. The filter names none of the `keys`, since a Query forbids that. The projection keeps
+    /// them, so that items can be told apart.
     pub fn any(rng: &mut SeededRng, expressions: Expressions, keys: &[Attribute]) -> Self {
         loop {
             let input = read_expressions(rng, expressions.has_filter, expressions.has_projection);
             let drawn = Self::of(input).also_projecting(keys);
             let avoids_keys = drawn.with_parsed(|parsed| !parsed.filters_by_any_of(keys));
-            // An expression that does not parse is drawn again too.
+            // An expression that does not parse is generated again too.
             if avoids_keys.unwrap_or(false) {
                 return drawn;
             }

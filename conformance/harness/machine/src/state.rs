@@ -21,16 +21,15 @@ pub mod writes;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::Feature;
+use crate::object::Object;
+use crate::operation::{Name, Number};
+use crate::time::{LAG_WAIT_S, NO_LAG_WAIT_S, Time};
 use backups::Backup;
 use exports::Exported;
 use jobs::StartedJob;
 use tables::TableFacts;
 use tokens::RepeatableRequest;
-
-use crate::Feature;
-use crate::object::Object;
-use crate::operation::{Name, Number};
-use crate::time::{LAG_WAIT_S, NO_LAG_WAIT_S, Time};
 
 #[derive(Clone, Default)]
 pub struct MachineState {

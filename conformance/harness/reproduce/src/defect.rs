@@ -11,15 +11,15 @@ use std::collections::BTreeSet;
 use lookback_case_format::case::Case;
 use lookback_client::Operation::{CreateTable, DeleteItem, PutItem};
 use lookback_findings::finding::{Got, Harm, Insight};
-use serde_json::{Value, json};
-
-use crate::reproduction::Reproduction;
-use crate::{Trigger, edit};
 use lookback_sequence::json::{Json, Strings};
 use lookback_sequence::literal;
 use lookback_sequence::sequence::Sequence;
 use lookback_sequence::step::{Action, Step};
 use lookback_sequence::symptom::{FailureSymptom, JobFailure, TrackedFailure};
+use serde_json::{Value, json};
+
+use crate::reproduction::Reproduction;
+use crate::{Trigger, edit};
 
 /// Equal for cases that probably fail for the same reason.
 #[derive(Clone, Debug, PartialEq, Eq)]

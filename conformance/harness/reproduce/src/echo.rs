@@ -13,11 +13,11 @@ use lookback_case_format::program::build;
 use lookback_client::Operation::{
     ExportTableToPointInTime, ImportTable, RestoreTableFromBackup, RestoreTableToPointInTime,
 };
+use lookback_sequence::json::Json;
+use lookback_sequence::sequence::Sequence;
 use serde_json::{Value, json};
 
 use crate::oracle;
-use lookback_sequence::json::Json;
-use lookback_sequence::sequence::Sequence;
 
 /// The field of a restore's response that describes the new table.
 const TABLE_DESCRIPTION: &str = "TableDescription";

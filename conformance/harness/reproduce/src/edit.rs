@@ -27,12 +27,12 @@ mod waits;
 use std::collections::BTreeSet;
 
 use lookback_client::Operation::ImportTable;
-use serde_json::Value;
-
-use crate::tidy::tidied;
 use lookback_sequence::json::{Json, children};
 use lookback_sequence::sequence::Sequence;
 use lookback_sequence::step::{Action, Step};
+use serde_json::Value;
+
+use crate::tidy::tidied;
 
 pub use faults::without_faults;
 pub use guesses::guesses;

@@ -16,14 +16,14 @@ use std::sync::Arc;
 use lookback_case_format::program::{Program, build};
 use lookback_client::Operation;
 use lookback_findings::finding::{Assertion, FROM_MODEL, VariableSource};
-use serde_json::{Value, json};
-
-use crate::start::{FinalCheck, poll_of};
 use lookback_sequence::json::{Json, map_strings, substituted, template};
 use lookback_sequence::literal;
 use lookback_sequence::sequence::Sequence;
 use lookback_sequence::step::{self, Action, FieldCheck, Step};
 use lookback_sequence::symptom::TrackedFailure;
+use serde_json::{Value, json};
+
+use crate::start::{FinalCheck, poll_of};
 
 /// The position of the first step that comes from the step with index `origin` in the original case. If that has left
 /// no step in the sequence, the result is the position of the next step, and `None` only if there is none.

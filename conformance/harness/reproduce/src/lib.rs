@@ -1,9 +1,9 @@
 //! Turns a failure of the command `lookback check` or `lookback explore` into a short test.
 //!
-//! A [*sequence*](lookback_sequence) is a case as a flat list of steps, with its loops and generated items spelled out. Its last step is the
-//! one that fails. That step is the *final check*, and the other steps are its *setup*. A *handwritten case* is one
-//! that somebody has written for one rule of DynamoDB. Shrinking keeps the calls and options that its author has
-//! chosen, because the rule might not apply without them.
+//! A [*sequence*](lookback_sequence) is a case as a flat list of steps, with its loops and generated items spelled out.
+//! Its last step is the one that fails. That step is the *final check*, and the other steps are its *setup*. A
+//! *handwritten case* is one that somebody has written for one rule of DynamoDB. Shrinking keeps the calls and options
+//! that its author has chosen, because the rule might not apply without them.
 //!
 //! The shrinker keeps an edit of the sequence if the service still fails in the same way, for the same item. After each
 //! edit, the reference model recomputes the expected items. The model then has to pass the sequence under several ways

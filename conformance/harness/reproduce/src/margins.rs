@@ -15,7 +15,6 @@ use lookback_client::Operation::{
     CreateBackup, DeleteTable, ExportTableToPointInTime, ListBackups, RestoreTableToPointInTime, UpdateTimeToLive,
 };
 use lookback_findings::margins::{BAND_S, INSTANT_S, LAG_WAIT_S};
-
 use lookback_sequence::json::{Json, has_string};
 use lookback_sequence::sequence::Sequence;
 use lookback_sequence::step::{Action, Step};

@@ -18,10 +18,10 @@ use lookback_case_format::program::{Program, build};
 use lookback_findings::finding::Findings;
 use lookback_reference::Choices;
 use lookback_runner::run::{CaseResult, Verdict};
-
-use crate::tidy;
 use lookback_sequence::sequence::Sequence;
 use lookback_sequence::step::{Overlap, Step};
+
+use crate::tidy;
 
 pub use expected::FROM_MODEL;
 
@@ -179,7 +179,7 @@ pub async fn completed(mut sequence: Sequence) -> Result<Option<Completed>, Orac
         let run = model::run(program, Choices::exact(), model::FIRST_ERA).await?;
         let Some(findings) = &run.result.failure else {
             // An inconclusive run has stopped early, and has no variables.
-            let Some(variables) = &run.result.trail.variables else {
+            let Some(variables) = &run.result.check_log.variables else {
                 return Ok(None);
             };
             return question::with_recorded_results(sequence, &templates, variables, run.has_failed_job);

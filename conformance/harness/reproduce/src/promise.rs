@@ -11,11 +11,11 @@ use lookback_case_format::knowledge::{NeededCall, rule_of_finding, rule_of_shrun
 use lookback_client::Operation::{DeleteTable, ExportTableToPointInTime, ListBackups};
 use lookback_findings::finding::{Got, Tier};
 use lookback_protocol::number::Number;
+use lookback_sequence::json::{Json, any_string, children};
+use lookback_sequence::step::{self, Step};
 use serde_json::Value;
 
 use crate::reproduction::Reproduction;
-use lookback_sequence::json::{Json, any_string, children};
-use lookback_sequence::step::{self, Step};
 
 /// The rule by which numbers keep up to 38 significant digits.
 const LONG_NUMBERS: &str = "ITEM-007";

@@ -30,10 +30,10 @@ mod writer;
 use lookback_case_format::case::Case;
 use lookback_case_format::corpus::{Corpus, links};
 use lookback_runner::run::relies_on_transient_status;
+use lookback_sequence::step::Step;
 
 use crate::reproduction::Reproduction;
 use body::TestBody;
-use lookback_sequence::step::Step;
 
 pub use body::body;
 pub use faults::RESTART_VARIABLE;
@@ -45,7 +45,7 @@ pub const ENDPOINT_VARIABLE: &str = "DYNAMODB_ENDPOINT";
 /// The fixtures of `helpers.py` that are boto3 clients. The only other one is `prefix`, with which the names of
 /// resources begin.
 const CLIENT_FIXTURES: [&str; 4] = ["ddb", "other_account_ddb", "other_region_ddb", "s3"];
-/// The facts of a story that a test repeats, each with its heading there.
+/// The facts of a failure report that a test repeats, each with its heading there.
 const FACTS_OF_DOCSTRING: [(&str, &str); 4] =
     [("expected", "Expected"), ("got", "Got"), ("seen", "Seen"), ("because", "The reference model says")];
 
@@ -116,10 +116,10 @@ impl Reproduction {
     /// The text of its pytest file. `clause` is the id of the rule of DynamoDB in `corpus` that the service breaks. It
     /// is empty if only the reference model says what is right. `origin` says what has found the failure.
     pub fn pytest(&self, name: &str, corpus: &Corpus, clause: &str, origin: &str) -> String {
-        let story = self.story(None);
-        let mut failure = format!("Failure: {}.\n", story.title);
+        let failure_report = self.failure_report(None);
+        let mut failure = format!("Failure: {}.\n", failure_report.title);
         for (label, heading) in FACTS_OF_DOCSTRING {
-            if let Some(text) = story.fact_of(label) {
+            if let Some(text) = failure_report.fact_of(label) {
                 failure += &format!("{heading}: {}\n", self.repeatable(text));
             }
         }

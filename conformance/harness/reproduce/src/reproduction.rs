@@ -12,14 +12,14 @@ use lookback_client::shortened;
 use lookback_findings::finding::{Finding, Insight, Wanted, mask_volatile};
 use lookback_findings::words;
 use lookback_protocol::error::ErrorCode;
-use lookback_reporting::story::{Story, plain};
-use serde_json::Value;
-
-use crate::pytest;
+use lookback_reporting::failure_report::{FailureReport, plain};
 use lookback_sequence::json::Json;
 use lookback_sequence::sequence::Sequence;
 use lookback_sequence::step::{Action, Step};
 use lookback_sequence::symptom::TrackedFailure;
+use serde_json::Value;
+
+use crate::pytest;
 
 /// The most lines that the test of a minimal case may have. A longer test is not written.
 const MINIMAL_LINES_MAX: usize = 100;
@@ -185,25 +185,25 @@ impl Reproduction {
 
     /// The description of the failure for a report, without the commands to rerun it. `clause` is the rule that it
     /// violates.
-    pub fn story(&self, clause: Option<&Clause>) -> Story {
-        let mut story = lookback_findings::story::of(self.finding());
-        story.title = self.title();
+    pub fn failure_report(&self, clause: Option<&Clause>) -> FailureReport {
+        let mut failure_report = lookback_findings::failure_report::of(self.finding());
+        failure_report.title = self.title();
         // The message of a failed condition adds nothing to the name of its error.
         let is_failed_condition = |it: &String| it == ErrorCode::ConditionalCheckFailedException.name();
         let is_obvious = matches!(&self.finding().wanted, Wanted::Error(it) if it.iter().all(is_failed_condition));
         if let Some(message) = self.missed_rejection().filter(|_| !is_obvious) {
-            story.fact("because", &plain::names(message));
+            failure_report.fact("because", &plain::names(message));
         }
-        story.fact("rule", &clause.map(Clause::citation).unwrap_or_default());
+        failure_report.fact("rule", &clause.map(Clause::citation).unwrap_or_default());
         if self.runs > 1 {
-            story.fact("flaky", &format!("the test runs {} times", self.runs));
+            failure_report.fact("flaky", &format!("the test runs {} times", self.runs));
         }
         if let Some(times) = self.times_of_day {
-            story.fact("when", &times.words());
+            failure_report.fact("when", &times.words());
         }
         if !self.has_forced_clock && pytest::needs_movable_clock(&self.test) {
             let note = "it needs hours or days to pass, so the test is skipped until its helper `wait` moves your emulator's clock";
-            story.fact("note", note);
+            failure_report.fact("note", note);
         }
         if self.sequence.restart_count() > 0 {
             let name = pytest::RESTART_VARIABLE;
@@ -211,9 +211,9 @@ impl Reproduction {
                 "for the test, set {name} to a command that stops the emulator by `kill -$SIGNAL`, waits for its end, \
                  and starts it on the same data"
             );
-            story.fact("note", &note);
+            failure_report.fact("note", &note);
         }
-        story
+        failure_report
     }
 
     /// Its calls as a case that cites no clause.

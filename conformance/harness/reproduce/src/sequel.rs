@@ -17,13 +17,13 @@
 use lookback_case_format::program::build;
 use lookback_client::Operation::{CreateTable, PutItem};
 use lookback_findings::margins::BAND_S;
+use lookback_sequence::json::{Json, template};
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::{self, Action, IMPORT_STATUS, Step};
 use serde_json::{Value, json};
 
 use crate::edit;
 use crate::oracle::{self, OracleError};
-use lookback_sequence::json::{Json, template};
-use lookback_sequence::sequence::Sequence;
-use lookback_sequence::step::{self, Action, IMPORT_STATUS, Step};
 
 /// Where the response that starts an export has its ARN.
 const EXPORT_ARN: &str = "/ExportDescription/ExportArn";

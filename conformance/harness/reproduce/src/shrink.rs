@@ -80,7 +80,7 @@ pub enum NotReproduced {
     /// The literal case does not fail on the service in the same way as the original.
     ByService,
     /// It fails only beside other programs, which a test does not have.
-    NeedsCompany,
+    NeedsOtherPrograms,
     /// The run was stopped, or its time ran out, before the failure was confirmed.
     OutOfTime,
     /// A defect of Lookback, which has to end the run.
@@ -94,7 +94,7 @@ impl std::fmt::Display for NotReproduced {
                 "the reference model does not serve its calls, such as PartiQL, or does not confirm what they expect"
             }
             Self::Internal(why) => why,
-            Self::NeedsCompany => "it fails only beside the other programs that its case keeps",
+            Self::NeedsOtherPrograms => "it fails only beside the other programs that its case keeps",
             Self::OutOfTime => "the run was stopped, or its time ran out",
             Self::ByService => "its calls alone did not fail again, so it may be flaky or need other traffic",
         })

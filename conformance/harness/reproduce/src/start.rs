@@ -14,14 +14,14 @@ mod narrow;
 use lookback_case_format::program::build;
 use lookback_client::Operation::{self, BatchGetItem, DescribeExport, DescribeTable, GetItem};
 use lookback_findings::finding::{Finding, Got, Kind, Mismatch, Place, ReadBy, StepKind, Wanted};
-use serde_json::{Value, json};
-
-use crate::oracle::FROM_MODEL;
-use crate::tidy::tidied;
 use lookback_sequence::json::{Json, has_string, segments};
 use lookback_sequence::sequence::Sequence;
 use lookback_sequence::step::{self, Action, IMPORT_STATUS, Step};
 use lookback_sequence::symptom::TrackedFailure;
+use serde_json::{Value, json};
+
+use crate::oracle::FROM_MODEL;
+use crate::tidy::tidied;
 
 pub use narrow::without_assertions;
 

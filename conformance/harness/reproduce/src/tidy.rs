@@ -10,11 +10,10 @@ use lookback_case_format::case::Quantity;
 use lookback_case_format::case::names::ALWAYS;
 use lookback_case_format::program::build;
 use lookback_client::Operation::{DeleteTable, UpdateTable};
-use serde_json::{Value, json};
-
 use lookback_sequence::json::{Json, template};
 use lookback_sequence::sequence::Sequence;
 use lookback_sequence::step::{self, Action, Overlap, Step};
+use serde_json::{Value, json};
 
 /// A tidy sequence without the steps at these positions. `None` if the final check is among them.
 pub fn without(sequence: Sequence, positions: &BTreeSet<usize>) -> Option<Sequence> {

@@ -15,12 +15,12 @@ mod window;
 
 use lookback_case_format::program::build;
 use lookback_findings::margins::PERIOD_S_MIN;
-
-use crate::oracle;
-use crate::shrink::{Limits, ServiceUnderTest};
 use lookback_sequence::json::{Json, any_string};
 use lookback_sequence::sequence::Sequence;
 use lookback_sequence::step::{self, Step};
+
+use crate::oracle;
+use crate::shrink::{Limits, ServiceUnderTest};
 pub use window::awaited_tables;
 use window::{RestorableLag, may_be_too_early};
 

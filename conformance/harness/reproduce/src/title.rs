@@ -17,8 +17,7 @@ mod trigger;
 mod value;
 
 use lookback_case_format::case::Case;
-use lookback_findings::story;
-use lookback_findings::words;
+use lookback_findings::{failure_report, words};
 
 use crate::pytest::snake_case;
 use crate::reproduction::Reproduction;
@@ -102,7 +101,7 @@ impl Reproduction {
         if let Some(code) = self.failure_code() {
             return (!code.is_empty()).then(|| code.to_owned());
         }
-        let is_in_symptom = story::title_of_earlier_cause(self.finding()).is_some();
+        let is_in_symptom = failure_report::title_of_earlier_cause(self.finding()).is_some();
         let should_have_succeeded = self.check().is_items() || self.rejects_call();
         if is_in_symptom || !should_have_succeeded {
             return None;

@@ -1,9 +1,9 @@
 //! Runs cases against a target and returns verdicts.
 //!
 //! ```text
-//! schedule ── steps ──┬── observe          sends requests and reads controls, into lookback_judge::journal
+//! schedule ── steps ──┬── observe          sends requests and reads source scans, into lookback_judge::journal
 //!                     ├── lookback_judge::judge     what differs from the case
-//!                     └── lookback_judge::blame     whose fault that is, by the transcript
+//!                     └── lookback_judge::blame     whose fault that is, by the tracker
 //! ```
 //!
 //! The steps write a journal, from which the result follows. A step ends its case early by returning a `Stop`.

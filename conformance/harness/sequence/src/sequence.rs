@@ -7,8 +7,7 @@ use lookback_case_format::case::fault::Fault;
 use lookback_case_format::case::step::OtherCaller;
 use lookback_case_format::case::{Case, load};
 use lookback_case_format::program::Program;
-use lookback_client::Need;
-use lookback_client::Operation;
+use lookback_client::{Need, Operation};
 use serde_json::{Value, json};
 
 use crate::json::{Json, has_string};

@@ -20,8 +20,8 @@ mod recovery_window;
 pub mod restore;
 mod restore_overrides;
 pub mod restored_settings;
+pub mod scenarios;
 mod settings;
-pub mod stories;
 mod survival;
 pub(crate) mod system_backups;
 mod tables;
@@ -61,7 +61,7 @@ pub fn mutants() -> Vec<Mutant> {
         exports::mutants(),
         export_files::mutants(),
         jobs::mutants(),
-        stories::mutants(),
+        scenarios::mutants(),
     ]
     .concat()
 }

@@ -4,8 +4,9 @@ use lookback_reference::Choices;
 use serde::{Deserialize, Serialize};
 
 /// How the model decides what the documentation leaves open.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "lowercase")]
+#[strum(serialize_all = "kebab-case")]
 pub enum ChoiceMode {
     /// A backup holds the items as they were at its request; delays are short and fixed.
     Exact,
@@ -28,10 +29,6 @@ impl ChoiceMode {
 
     /// Its name on the command line.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Exact => "exact",
-            Self::Typical => "typical",
-            Self::Adversarial => "adversarial",
-        }
+        self.into()
     }
 }

@@ -1,11 +1,11 @@
 //! The checker at the edge, for `history`, `soak` and `simulate`: reads histories and contracts, and prints verdicts
-//! and their stories.
+//! and their failure reports.
 
 mod contract;
+pub mod failure_report;
 pub mod file;
 pub mod run_summary;
 pub mod shown;
-pub mod story;
 
 use lookback_checker::history::{Header, Truncation};
 use lookback_checker::{Contract, Verdict};

@@ -3,10 +3,9 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use lookback_case_format::case::load;
-use lookback_client::Operation;
 use lookback_client::fault::Shutdown;
 use lookback_client::wrapper::{Pending, Wrapper};
-use lookback_client::{Description, RawAnswer, Request, Target};
+use lookback_client::{Description, Operation, RawAnswer, Request, Target};
 use lookback_findings::finding::Harm;
 use lookback_in_process::model::Model;
 use lookback_reference::Choices;

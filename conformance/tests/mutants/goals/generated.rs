@@ -227,12 +227,12 @@ async fn assert_defects_are_seen(is_chosen: fn(usize, &Goal) -> bool) {
         }
         let program = program_for(goal);
         let correct = judge(&*correct_service(goal), &program).await;
-        if correct.verdict != Verdict::Pass || !correct.trail.further_findings.is_empty() {
-            let findings = (correct.failure, correct.trail.further_findings);
+        if correct.verdict != Verdict::Pass || !correct.check_log.further_findings.is_empty() {
+            let findings = (correct.failure, correct.check_log.further_findings);
             problems.push(format!("{goal} does not pass: {:?} {findings:?}", correct.reason));
         }
         let broken = judge(&*service_with_defect(goal), &program).await;
-        if broken.failure.is_none() && broken.trail.further_findings.is_empty() {
+        if broken.failure.is_none() && broken.check_log.further_findings.is_empty() {
             problems.push(format!("{goal} is reached, but its defect is not seen"));
         }
     }
@@ -262,7 +262,7 @@ async fn the_check_of_a_wrong_field_on_a_later_page_passes_on_the_model() {
         reply.rewritten(|text| text.replace("FULL_EXPORT", "INCREMENTAL_EXPORT"))
     });
     let result = judge(&*runner::model(&behaviour), &program).await;
-    let failure = TrackedFailure::all_of(&Findings(result.trail.further_findings)).remove(0);
+    let failure = TrackedFailure::all_of(&Findings(result.check_log.further_findings)).remove(0);
     let (checking, _) = with_check(&program, &failure).unwrap();
 
     let on_model = judge(&*runner::model(&unmodified()), &checking).await;

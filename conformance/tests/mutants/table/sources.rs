@@ -276,14 +276,14 @@ pub fn all(corpus: &'static Corpus) -> Vec<Source> {
     let recovery = recovery.map(|(number, program)| {
         Program::of_harness(format!("program {number}"), move |target| {
             let exploration = block_on(run.run_recovery(&program, target, Arc::default()));
-            run.stories(&exploration.unwrap(), corpus).is_some()
+            run.failure_reports(&exploration.unwrap(), corpus).is_some()
         })
     });
     let items = block_on(run.item_programs()).into_iter().enumerate();
     let items = items.map(|(number, program)| {
         Program::of_harness(format!("program {number}"), move |target| {
             let exploration = block_on(run.run_items(&program, target));
-            run.stories(&exploration, corpus).is_some()
+            run.failure_reports(&exploration, corpus).is_some()
         })
     });
     let seeds = SIMULATED_SEEDS.map(Program::of_simulation);

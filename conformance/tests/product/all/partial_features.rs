@@ -58,7 +58,7 @@ async fn items_that_expire_only_in_some_tables_fail_a_story() {
 
     let corpus = lookback_case_format::corpus::shared().unwrap();
     let mut cases = corpus.cases.iter();
-    let story = cases.find(|it| it.id == "data-backup/story-time-to-live");
+    let failure_report = cases.find(|it| it.id == "data-backup/story-time-to-live");
     for (spares_every_table, verdict) in [(false, Verdict::Fail), (true, Verdict::Unsupported)] {
         let backend = backend(move |mut call, is_sorted| {
             if call.operation != "UpdateTimeToLive" || !(is_sorted || spares_every_table) {
@@ -70,7 +70,7 @@ async fn items_that_expire_only_in_some_tables_fail_a_story() {
             response(200, &json!({ "TimeToLiveSpecification": asked }))
         });
         let (model, options) = (Model::with(Box::new(backend)), Options::new());
-        let run = Box::pin(judge_case(&model, story.unwrap(), 0, &options)).await;
+        let run = Box::pin(judge_case(&model, failure_report.unwrap(), 0, &options)).await;
         assert_eq!(run.as_ref().unwrap().verdict, verdict, "{run:?}");
     }
 }

@@ -4,8 +4,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use lookback_client::Operation;
-use lookback_client::{RawAnswer, Request, Target, Unreachable};
+use lookback_client::{Operation, RawAnswer, Request, Target, Unreachable};
 use lookback_in_process::model::Model;
 use lookback_runner::run::{Options, Verdict, judge_case};
 use serde_json::{Value, json};

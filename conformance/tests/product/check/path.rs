@@ -62,6 +62,6 @@ async fn a_defect_is_listed_once_and_hides_no_independent_one() {
     assert!(listed.with_answer("waits").len() > 1, "{text}");
     assert!(listed.with_answer("broken").contains(&"VALIDATION-018"), "{text}");
     // Its case has several invalid owners, and the first does not hide the others.
-    let stories = text.matches("FAIL  validation/bucket-owner:");
-    assert!(stories.count() > 1, "{text}");
+    let failure_reports = text.matches("FAIL  validation/bucket-owner:");
+    assert!(failure_reports.count() > 1, "{text}");
 }

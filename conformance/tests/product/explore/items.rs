@@ -5,13 +5,11 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
 use lookback_case_format::case::load;
 use lookback_case_format::corpus::Source;
-use lookback_client::Operation;
-use lookback_client::Target;
+use lookback_client::{Operation, Target};
 use lookback_differential_items::ServicePair;
 use lookback_differential_items::difference::DifferenceKind;
 use lookback_differential_items::known::{Classification, EvidenceClass, KnownCauses, Matchers};
 use lookback_differential_items::results::CampaignResult;
-use lookback_explore::judge::exploration::Exploration;
 use lookback_explore::judge::exploration::Exploration;
 use lookback_explore::report::{CauseReport, ItemReport, ItemRunInfo};
 use lookback_explore::run::{Explorer, TargetFactory};

@@ -43,8 +43,8 @@ fn missing_items(strikes: impl Fn(u32) -> bool + Send + Sync + 'static) -> Targe
     })
 }
 
-/// Explores a service up to its first failure. Returns the saved case, and the story of a failure that depends on the
-/// hour.
+/// Explores a service up to its first failure. Returns the saved case, and the failure report of a failure that depends
+/// on the hour.
 async fn saved(target: TargetFactory, has_drafts: bool) -> (Case, Option<String>) {
     let pair = ServicePair {
         target,
@@ -71,15 +71,15 @@ async fn saved(target: TargetFactory, has_drafts: bool) -> (Case, Option<String>
         ItemRunInfo { target: "service", against: "model", seed: plan.seed, took_s: 1.0, command: "lookback explore" };
     let run = Exploration::new(ItemReport::new(info, campaign), RecoverySummary::default());
     let explorer = Explorer::new(pair.target.clone(), Default::default());
-    let (story, is_stopped) = (RefCell::new(None), AtomicBool::new(false));
+    let (failure_report, is_stopped) = (RefCell::new(None), AtomicBool::new(false));
     let saver = Saver::new(&options, &Source::BuiltIn, &run);
     let saving = saver.save(&explorer, &pair, &plan, &is_stopped, |event| {
         if let SaveOutcome::TimeBound { shrunk } = event.outcome {
-            story.replace(Some(shrunk.story(None).text(None)));
+            failure_report.replace(Some(shrunk.failure_report(None).text(None)));
         }
     });
     saving.await.unwrap();
-    (load_regressions(folder.path()).unwrap().remove(0), story.into_inner())
+    (load_regressions(folder.path()).unwrap().remove(0), failure_report.into_inner())
 }
 
 #[tokio::test(start_paused = true)]
@@ -97,10 +97,10 @@ async fn a_difference_that_comes_once_is_saved_as_flaky() {
 
 #[tokio::test(start_paused = true)]
 async fn a_difference_of_the_evening_is_saved_with_its_time_and_told_with_it() {
-    let (case, story) = saved(missing_items(|hour| hour >= 18), false).await;
+    let (case, failure_report) = saved(missing_items(|hour| hour >= 18), false).await;
     let time_of_day_s = case.found().unwrap().time_of_day_s.unwrap();
     let hour = time_of_day_s / HOUR_S;
     assert!(hour >= 18, "{hour}");
-    let story = story.unwrap();
-    assert!(story.contains(&format!("fails if it begins at {hour}:")), "{story}");
+    let failure_report = failure_report.unwrap();
+    assert!(failure_report.contains(&format!("fails if it begins at {hour}:")), "{failure_report}");
 }

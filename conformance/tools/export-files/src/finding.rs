@@ -6,8 +6,9 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use serde::Serialize;
 
 /// The kind of check that produced a finding.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, strum::IntoStaticStr)]
 #[serde(rename_all = "kebab-case")]
+#[strum(serialize_all = "kebab-case")]
 pub enum Check {
     /// The presence and names of files (EXPORT-FORMAT-001..006).
     Layout,
@@ -30,16 +31,7 @@ pub enum Check {
 impl Check {
     /// The name in reports.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Layout => "layout",
-            Self::Manifest => "manifest",
-            Self::Checksum => "checksum",
-            Self::Etag => "etag",
-            Self::Count => "count",
-            Self::Compression => "compression",
-            Self::Record => "record",
-            Self::Duplicate => "duplicate",
-        }
+        self.into()
     }
 }
 

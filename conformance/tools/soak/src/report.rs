@@ -7,8 +7,8 @@ use comfy_table::{CellAlignment, Table, presets};
 use lookback_checker::history::{Header, Stats};
 use lookback_command::{columns, counted};
 use lookback_gate::baseline::Comparison;
-use lookback_reporting::story;
-use lookback_verdict::story::noun;
+use lookback_reporting::failure_report;
+use lookback_verdict::failure_report::noun;
 use lookback_verdict::{CheckedHistory, shown};
 use lookback_workload::Report;
 use lookback_workload::artefact::Notes;
@@ -83,7 +83,7 @@ pub fn text(report: &Report, is_verbose: bool) -> String {
         line("items", &format!("and in {more} more (--json has all)"));
     }
     // Violations found outside the history, such as a failed restore or inconsistent export files. Otherwise they are
-    // stories.
+    // failure reports.
     if is_verbose {
         for reason in Notes::lines(&report.recorded.notes.contradictions) {
             line("violated", &reason);
@@ -101,8 +101,9 @@ pub fn text(report: &Report, is_verbose: bool) -> String {
     if is_verbose {
         text.push_str(&latency_table(stats));
     } else {
-        let stories = story::listing(&report.stories(), "--json has all", |it| it.text(columns()));
-        text += &format!("{}{stories}", if stories.is_empty() { "" } else { "\n" });
+        let failure_reports =
+            failure_report::listing(&report.failure_reports(), "--json has all", |it| it.text(columns()));
+        text += &format!("{}{failure_reports}", if failure_reports.is_empty() { "" } else { "\n" });
         checked.verdict.rules.clear();
     }
     let diagrams_max = DETAILED_VIOLATIONS_MAX * usize::from(is_verbose);

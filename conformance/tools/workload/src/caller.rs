@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use lookback_client::retry::Backoff;
+use lookback_client::{Answer, Request, Target, Unreachable};
 use lookback_protocol::time::{MILLISECOND_US, SECOND_US};
 use serde_json::Value;
 
@@ -13,8 +14,6 @@ use super::recorder::{CallOutcome, Recorder};
 use super::time::Time;
 use super::unrecorded::Unrecorded;
 use crate::tasks::lock;
-use lookback_client::Answer;
-use lookback_client::{Request, Target, Unreachable};
 
 /// The header that carries a call's id to the fault proxy.
 pub(crate) const CALL_HEADER: &str = "x-lookback-call";

@@ -21,9 +21,9 @@ use lookback_checker::{Contract, Options, Verdict, judge};
 use lookback_command::counted;
 use lookback_gate::baseline::Comparison;
 use lookback_launch::started::Outage;
+use lookback_reporting::failure_report::plain;
 use lookback_reporting::incidents::Incidents;
-use lookback_reporting::story::plain;
-use lookback_verdict::story::noun;
+use lookback_verdict::failure_report::noun;
 use serde::Serialize;
 use serde_json::Value;
 

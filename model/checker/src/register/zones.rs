@@ -110,9 +110,7 @@ impl Zones {
         if self.sources.len() <= index {
             self.sources.resize(index + 1, ValueSource::None);
         }
-        if let Some(slot) = self.sources.get_mut(index) {
-            *slot = source;
-        }
+        self.sources[index] = source;
     }
 
     fn clear_sources(&mut self, initial: ValueId, ops: &[Op]) {

@@ -1,4 +1,5 @@
 //! Shrinks a set of operations that is not linearizable to a minimal subset that still is not: an unsatisfiable *core*.
+#![allow(clippy::indexing_slicing, reason = "it makes its own indexes, so a wrong one is a bug")]
 
 use crate::register::{Effect, Op, Order, Solver, UNBOUNDED_US, ValueId};
 use crate::trace::ItemChanges;
@@ -70,10 +71,8 @@ pub(crate) fn minimise(
     candidates: &[Candidate],
     effort: Effort,
 ) -> Core {
-    let (reads, mut writes): (Vec<usize>, Vec<usize>) = (0..candidates.len()).partition(|index| {
-        let candidate = candidates.get(*index);
-        candidate.is_some_and(|candidate| super::is_read(changes, &candidate.op))
-    });
+    let (reads, mut writes): (Vec<usize>, Vec<usize>) =
+        (0..candidates.len()).partition(|index| super::is_read(changes, &candidates[*index].op));
     let mut minimiser = Minimiser {
         solver: Solver::new(solver.steps_max),
         effort,
@@ -84,14 +83,11 @@ pub(crate) fn minimise(
     };
     let farthest_us = minimiser.omit_later_reads();
     let reads_fit_limit = minimiser.keep_needed(&reads);
-    let last_read_start_us = reads
-        .iter()
-        .rev()
-        .find(|index| minimiser.is_kept(**index))
-        .and_then(|index| Some(candidates.get(*index)?.op.lo_us));
+    let last_read_start_us =
+        reads.iter().rev().find(|index| minimiser.kept[**index]).map(|index| candidates[*index].op.lo_us);
     if let Some(last_read_start_us) = last_read_start_us {
         let distance_key = |index: &usize| {
-            let start_us = candidates.get(*index).map_or(0, |candidate| candidate.op.lo_us);
+            let start_us = candidates[*index].op.lo_us;
             (start_us > last_read_start_us, start_us.abs_diff(last_read_start_us))
         };
         writes.sort_by_key(distance_key);
@@ -100,8 +96,7 @@ pub(crate) fn minimise(
         if last_read_start_us.is_none() {
             // The writes contradict each other by their own responses, at about the instant at which the search gets
             // stuck.
-            let start_us = |index: &usize| candidates.get(*index).map_or(0, |it| it.op.lo_us);
-            writes.sort_by_key(|index| start_us(index).abs_diff(farthest_us));
+            writes.sort_by_key(|index| candidates[*index].op.lo_us.abs_diff(farthest_us));
         }
         minimiser.keep_nearest(&reads, &writes);
         return minimiser.core(false, Some(candidates.len()));
@@ -122,10 +117,6 @@ impl Minimiser<'_, '_, '_> {
         let core = self.candidates.iter().zip(&self.kept);
         let core = core.filter(|(_, kept)| **kept);
         Core { candidates: core.map(|(candidate, _)| *candidate).collect(), irreducible, truncated_from }
-    }
-
-    fn is_kept(&self, index: usize) -> bool {
-        self.kept.get(index).copied().unwrap_or_default()
     }
 
     /// Omits the reads that begin after the latest instant that any partial linearization reaches, and returns that
@@ -150,7 +141,7 @@ impl Minimiser<'_, '_, '_> {
     /// repeats on the elements before it.
     fn keep_needed(&mut self, candidates: &[usize]) -> bool {
         let mut undecided: Vec<usize> = candidates.to_vec();
-        undecided.retain(|index| self.is_kept(*index));
+        undecided.retain(|index| self.kept[*index]);
         for _ in 0..=CORE_OPS_MAX {
             if undecided.is_empty() || self.keep_prefix_and_check_contradiction(&undecided, 0) {
                 return true;
@@ -178,36 +169,28 @@ impl Minimiser<'_, '_, '_> {
     /// Keeps the first `count` of the `undecided` candidates and omits the rest of them.
     fn keep_prefix(&mut self, undecided: &[usize], count: usize) {
         for (rank, index) in undecided.iter().enumerate() {
-            if let Some(kept) = self.kept.get_mut(*index) {
-                *kept = rank < count;
-            }
+            self.kept[*index] = rank < count;
         }
     }
 
     /// Keeps the operations nearest to the contradiction: the last remaining reads and the first of `writes`.
     fn keep_nearest(&mut self, reads: &[usize], writes: &[usize]) {
         let last_reads: Vec<usize> =
-            reads.iter().rev().copied().filter(|index| self.is_kept(*index)).take(NEAREST_OPS_KEPT).collect();
+            reads.iter().rev().copied().filter(|index| self.kept[*index]).take(NEAREST_OPS_KEPT).collect();
         self.kept.fill(false);
         for index in last_reads.iter().chain(writes.iter().take(NEAREST_OPS_KEPT)) {
-            if let Some(kept) = self.kept.get_mut(*index) {
-                *kept = true;
-            }
+            self.kept[*index] = true;
         }
     }
 
     /// Omits one operation if the rest is still not linearizable. Returns the result of checking the rest.
     fn try_omit(&mut self, index: usize) -> Order {
-        if !self.is_kept(index) {
+        if !self.kept[index] {
             return Order::Impossible;
         }
-        if let Some(kept) = self.kept.get_mut(index) {
-            *kept = false;
-        }
+        self.kept[index] = false;
         let order = self.order();
-        if let Some(kept) = self.kept.get_mut(index) {
-            *kept = order != Order::Impossible;
-        }
+        self.kept[index] = order != Order::Impossible;
         order
     }
 

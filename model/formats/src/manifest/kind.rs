@@ -5,7 +5,8 @@ use std::fmt;
 use super::{ManifestTime, Summary};
 
 /// Which images the records of an incremental export contain (EXPORT-INCR-005).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "SCREAMING_SNAKE_CASE")]
 pub enum View {
     /// NEW_AND_OLD_IMAGES: the item before the period, and at its end.
     NewAndOldImages,
@@ -25,10 +26,7 @@ impl View {
 
     /// The ExportViewType value.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::NewAndOldImages => "NEW_AND_OLD_IMAGES",
-            Self::NewImage => "NEW_IMAGE",
-        }
+        self.into()
     }
 }
 

@@ -11,7 +11,8 @@ use lookback_protocol::wire::throughput::{OnDemandThroughput, ProvisionedThrough
 use crate::storage::IndexStore;
 
 /// How reads and writes are paid for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "SCREAMING_SNAKE_CASE")]
 pub(crate) enum Billing {
     Provisioned,
     PayPerRequest,
@@ -20,10 +21,7 @@ pub(crate) enum Billing {
 impl Billing {
     /// The name on the wire.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Provisioned => "PROVISIONED",
-            Self::PayPerRequest => "PAY_PER_REQUEST",
-        }
+        self.into()
     }
 
     /// Parses BillingMode. Other values were already rejected when the request was validated against the API model.

@@ -4,7 +4,8 @@ use serde_json::{Map, Value, json};
 
 use super::generator::Generator;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "SCREAMING_SNAKE_CASE")]
 pub(super) enum Type {
     S,
     N,
@@ -20,18 +21,7 @@ pub(super) enum Type {
 
 impl Type {
     pub fn name(self) -> &'static str {
-        match self {
-            Self::S => "S",
-            Self::N => "N",
-            Self::B => "B",
-            Self::Bool => "BOOL",
-            Self::Null => "NULL",
-            Self::Ss => "SS",
-            Self::Ns => "NS",
-            Self::Bs => "BS",
-            Self::L => "L",
-            Self::M => "M",
-        }
+        self.into()
     }
 
     /// The type of one member of a set.

@@ -172,11 +172,13 @@ impl Overrides {
 }
 
 /// The format of exported or imported files.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
+#[strum(serialize_all = "SCREAMING_SNAKE_CASE")]
 pub enum Format {
     /// DynamoDB JSON.
+    #[strum(serialize = "DYNAMODB_JSON")]
     Json,
     /// Amazon Ion.
     Ion,
@@ -187,11 +189,7 @@ pub enum Format {
 impl Format {
     /// The name in requests.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Json => "DYNAMODB_JSON",
-            Self::Ion => "ION",
-            Self::Csv => "CSV",
-        }
+        self.into()
     }
 }
 

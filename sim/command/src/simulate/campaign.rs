@@ -7,11 +7,11 @@ use lookback_command::{CommandError, INTERRUPTED, columns, print, write_report};
 use lookback_sim::campaign::{Kind as CampaignConfig, ResultFile, ShardedSeeds};
 use lookback_sim::{Campaign, Finding, RunOptions};
 use lookback_simulate_options::SimulateArgs;
-use lookback_verdict::story::title_of;
+use lookback_verdict::failure_report::title_of;
 
 use super::failing::FailingPlan;
 use super::interrupt::Interrupt;
-use super::{EXIT_FINDING, command, jobs, pool, seed_count, seeds, stories, summary};
+use super::{EXIT_FINDING, command, failure_reports, jobs, pool, seed_count, seeds, summary};
 
 /// The maximum number of distinct findings that are shrunk.
 const SHRUNK_FINDINGS_MAX: usize = 3;
@@ -32,15 +32,15 @@ pub fn run(args: &SimulateArgs, config: CampaignConfig) -> Result<u8, CommandErr
         let plan = super::plan(&config, *seed)?;
         let result = plan.run(RunOptions::default());
         seed_result.add(*seed, &result);
-        let stories = stories::of(&plan, &result, &command::for_seed(&config, *seed));
-        let worst = Finding::all(&result).into_iter().zip(stories).next();
+        let failure_reports = failure_reports::of(&plan, &result, &command::for_seed(&config, *seed));
+        let worst = Finding::all(&result).into_iter().zip(failure_reports).next();
         Ok::<_, CommandError>((seed_result, worst))
     };
     pool::run_in_order(jobs(args), &seeds, "seeds", &interrupt, work, |bar, seed, seed_result| {
         let (seed_result, worst) = seed_result?;
-        if let Some((cause, story)) = worst.filter(|(cause, _)| !titles.contains_key(cause)) {
-            bar.suspend(|| print(&(story.text(columns()) + "\n")));
-            titles.insert(cause, title_of(&story).to_owned());
+        if let Some((cause, failure_report)) = worst.filter(|(cause, _)| !titles.contains_key(cause)) {
+            bar.suspend(|| print(&(failure_report.text(columns()) + "\n")));
+            titles.insert(cause, title_of(&failure_report).to_owned());
         }
         let joined = campaign.join(seed_result);
         joined.map_err(|why| CommandError(format!("seed {seed}: {why}")))?;

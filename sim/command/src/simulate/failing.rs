@@ -10,7 +10,7 @@ use lookback_simulate_options::SimulateArgs;
 use super::interrupt::Interrupt;
 use super::regressions::PLAN_SUFFIX;
 use super::systems::{AnyPlan, ShrunkPlan};
-use super::{command, saved, stories};
+use super::{command, failure_reports, saved};
 
 /// The plan (the complete input) of a run that failed.
 pub struct FailingPlan {
@@ -70,11 +70,13 @@ impl FailingPlan {
             format_duration(before.load_us),
             counted(shrunk.runs, "run"),
         );
-        if let Some(mut story) = stories::take(stories::of(&shrunk.plan, &result, &command), &self.finding) {
+        if let Some(mut failure_report) =
+            failure_reports::take(failure_reports::of(&shrunk.plan, &result, &command), &self.finding)
+        {
             for file in &files.others {
-                story.command("saved", &file.display().to_string());
+                failure_report.command("saved", &file.display().to_string());
             }
-            text += &story.text(columns());
+            text += &failure_report.text(columns());
         }
         print(&text);
         Ok(())

@@ -6,7 +6,7 @@ use lookback_command::{CommandError, EXIT_ERROR, columns, counted, print, write_
 use lookback_sim::Campaign;
 use lookback_sim::campaign::{ResultFile, ShardedSeeds};
 use lookback_simulate_options::MergeArgs;
-use lookback_verdict::story::title_of;
+use lookback_verdict::failure_report::title_of;
 
 use super::{EXIT_FINDING, summary};
 
@@ -53,9 +53,9 @@ pub fn run(args: &MergeArgs) -> Result<u8, CommandError> {
         print(&format!("{gap}\n"));
     }
     let mut titles = summary::Titles::new();
-    for (cause, story) in summary::stored_stories(campaign) {
-        print(&(story.text(columns()) + "\n"));
-        titles.insert(cause, title_of(&story).to_owned());
+    for (cause, failure_report) in summary::stored_reports(campaign) {
+        print(&(failure_report.text(columns()) + "\n"));
+        titles.insert(cause, title_of(&failure_report).to_owned());
     }
     print(&summary::text(campaign, &titles, None, args.verbose));
     let without_result = count_missing_seeds(campaign);

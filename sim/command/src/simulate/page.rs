@@ -8,19 +8,19 @@ mod weeks;
 
 use lookback_checker::{format_duration, picture};
 use lookback_command::counted;
-use lookback_reporting::story::{self, Story};
+use lookback_reporting::failure_report::{self, FailureReport};
 use lookback_sim::{Report, recovery};
-use lookback_verdict::story::{capitalised, title_of};
+use lookback_verdict::failure_report::{capitalised, title_of};
 use maud::{Html, html};
 
 use super::promises::Table;
 
 /// Renders a self-contained page. The report must have the events of the log (`Level::Events`).
-pub fn render(report: &Report, table: &Table, stories: &[Story], reproduce_command: &str) -> String {
+pub fn render(report: &Report, table: &Table, failure_reports: &[FailureReport], reproduce_command: &str) -> String {
     let (plan, stats) = (&report.plan, &report.stats);
     let title = format!("Seed {} of {}", plan.seed, plan.profile.name);
     let violations = &report.verdict.violations;
-    let headline = match stories.first() {
+    let headline = match failure_reports.first() {
         Some(worst) => capitalised(title_of(worst)),
         None => "Nothing was found".to_owned(),
     };
@@ -37,7 +37,7 @@ pub fn render(report: &Report, table: &Table, stories: &[Story], reproduce_comma
             @if let Some(bug) = plan.bug { " with the planted bug " (bug.name()) }
         }
         h1 { (headline) }
-        (story::section(stories))
+        (failure_report::section(failure_reports))
         @if plan.profile.name.starts_with(recovery::PROFILE) {
             figure tabindex="0" { (weeks::render(report, table, &format!("Seed {} of the reference model", plan.seed))) }
             p { "The picture ends with the last call on these tables. The whole run takes " (format_duration(stats.virtual_us)) "." }

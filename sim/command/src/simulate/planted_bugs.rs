@@ -6,7 +6,7 @@ use comfy_table::{CellAlignment, presets};
 use indicatif::ProgressBar;
 use lookback_checker::format_duration;
 use lookback_command::{CommandError, INTERRUPTED, columns, print, write_report};
-use lookback_reporting::story::Story;
+use lookback_reporting::failure_report::FailureReport;
 use lookback_sim::campaign::Interrupted;
 use lookback_sim::shrink::Size;
 use lookback_sim::{Finding, RunOptions};
@@ -16,7 +16,7 @@ use serde::Serialize;
 use super::failing::FailingPlan;
 use super::interrupt::Interrupt;
 use super::systems::AnyBug;
-use super::{EXIT_FINDING, PLANTED_BUG_SEED_COUNT, campaign, command, jobs, pool, saved, stories};
+use super::{EXIT_FINDING, PLANTED_BUG_SEED_COUNT, campaign, command, failure_reports, jobs, pool, saved};
 
 #[derive(Serialize)]
 struct BugResult {
@@ -28,9 +28,9 @@ struct BugResult {
     /// A one-sentence description of the failing run's worst finding.
     #[serde(rename = "told")]
     description: Option<String>,
-    /// The story of the failing run.
+    /// The failure report of the failing run.
     #[serde(skip)]
-    story: Option<Story>,
+    failure_report: Option<FailureReport>,
     /// The simulated time of all seeds that were tried.
     virtual_s: f64,
     /// The wall-clock time of all seeds that were tried.
@@ -97,7 +97,7 @@ fn run_until_caught(
         seeds: None,
         found: None,
         description: None,
-        story: None,
+        failure_report: None,
         virtual_s: 0.0,
         real_s: 0.0,
         before: None,
@@ -122,7 +122,7 @@ fn run_until_caught(
         bug_result.seeds = Some(index + 1);
         bug_result.description = Finding::describe(&result);
         let command = command::for_seed(&bug.campaign_config(), seed);
-        bug_result.story = stories::of(&plan, &result, &command).into_iter().next();
+        bug_result.failure_report = failure_reports::of(&plan, &result, &command).into_iter().next();
         bug_result.found = Some(finding.clone());
         let plan_without_bug = super::plan(&bug.campaign_config_without_bug(), seed)?;
         bug_result.clean_flagged = Finding::describe(&plan_without_bug.run(RunOptions::default()));
@@ -194,7 +194,7 @@ fn render_results(
     let mut descriptions = String::new();
     for result in results {
         descriptions += &format!("{}: {}\n", result.mutant.name(), result.mutant.about());
-        descriptions.extend(result.story.iter().map(|it| it.text(columns()) + "\n"));
+        descriptions.extend(result.failure_report.iter().map(|it| it.text(columns()) + "\n"));
     }
     let mut text = format!(
         "{descriptions}\n{table}\n{caught} of {} planted bugs were caught, in {:.0} s{}\n",
@@ -236,7 +236,7 @@ mod tests {
             seeds: Some(4),
             found: Some(Finding::Panic),
             description: None,
-            story: None,
+            failure_report: None,
             virtual_s: 1.0,
             real_s: 1.0,
             before: None,

@@ -8,7 +8,7 @@ use lookback_sim::RunOptions;
 use serde_json::Value;
 
 use super::systems::AnyPlan;
-use super::{command, stories};
+use super::{command, failure_reports};
 
 /// How the file name of a plan ends.
 pub const PLAN_SUFFIX: &str = ".plan.json";
@@ -28,8 +28,8 @@ pub fn replay(folder: &Path) -> Result<bool, CommandError> {
         for line in result.iter().map(|report| plan.missed_faults(report)).collect::<String>().lines() {
             print(&format!("{}: {line}\n", path.display()));
         }
-        let stories = stories::of(plan, &result, &command::for_plan(path));
-        if let Some(worst) = stories.first() {
+        let failure_reports = failure_reports::of(plan, &result, &command::for_plan(path));
+        if let Some(worst) = failure_reports.first() {
             failing_count += 1;
             print(&(worst.text(columns()) + "\n"));
         }

@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use lookback_checker::format_duration;
 use lookback_command::{CommandError, counted, print, write_report};
-use lookback_reporting::story::Story;
+use lookback_reporting::failure_report::FailureReport;
 use lookback_sim::{Finding, Level, Report, RunOptions};
 use lookback_simulate_options::SimulateArgs;
 
@@ -13,7 +13,7 @@ use super::failing::FailingPlan;
 use super::interrupt::Interrupt;
 use super::promises::Table;
 use super::systems::AnyPlan;
-use super::{EXIT_FINDING, campaign, command, page, saved, stories, trace};
+use super::{EXIT_FINDING, campaign, command, failure_reports, page, saved, trace};
 
 /// Runs the plan and returns the exit status. With `--trace`, standard output has only the trace.
 pub fn run(args: &SimulateArgs, plan: AnyPlan) -> Result<u8, CommandError> {
@@ -29,10 +29,10 @@ pub fn run(args: &SimulateArgs, plan: AnyPlan) -> Result<u8, CommandError> {
     let result = plan.run(options);
     let real_s = started.elapsed().as_secs_f64();
     let reproduce_command = reproduce_command(args, &plan);
-    let stories = stories::of(&plan, &result, &reproduce_command);
+    let failure_reports = failure_reports::of(&plan, &result, &reproduce_command);
     let text = match &result {
-        Ok(report) => plan.missed_faults(report) + &render_report(report, &stories, real_s, args),
-        Err(_) => stories::text(&stories),
+        Ok(report) => plan.missed_faults(report) + &render_report(report, &failure_reports, real_s, args),
+        Err(_) => failure_reports::text(&failure_reports),
     };
     if args.trace {
         print(&trace_of(&plan, &result));
@@ -43,7 +43,7 @@ pub fn run(args: &SimulateArgs, plan: AnyPlan) -> Result<u8, CommandError> {
     let mut campaign = lookback_sim::Campaign::new(plan.campaign_config());
     campaign.add(plan.seed(), &result);
     if let (Some(path), Ok(report)) = (&args.html, &result) {
-        let page = page::render(report, &Table::of(&campaign), &stories, &reproduce_command);
+        let page = page::render(report, &Table::of(&campaign), &failure_reports, &reproduce_command);
         if write_report(path, &page)? {
             eprintln!("drawn in {}", path.display());
         }
@@ -76,7 +76,7 @@ pub fn run(args: &SimulateArgs, plan: AnyPlan) -> Result<u8, CommandError> {
 /// What `--trace` prints. It names no program and no file, so it is the same wherever the run is made.
 pub fn trace_of(plan: &AnyPlan, result: &Result<Report, String>) -> String {
     match result {
-        Ok(report) => trace::render(report, &stories::of_report(report, &plan.contract())),
+        Ok(report) => trace::render(report, &failure_reports::of_report(report, &plan.contract())),
         Err(panic) => format!("{panic}\n"),
     }
 }
@@ -89,7 +89,7 @@ fn reproduce_command(args: &SimulateArgs, plan: &AnyPlan) -> String {
 }
 
 /// The text report of a run that took `real_s` seconds of wall-clock time.
-fn render_report(report: &Report, stories: &[Story], real_s: f64, args: &SimulateArgs) -> String {
+fn render_report(report: &Report, failure_reports: &[FailureReport], real_s: f64, args: &SimulateArgs) -> String {
     let mut text = String::new();
     let (plan, stats) = (&report.plan, &report.stats);
     let bug = plan.bug.map(|bug| format!(" with {}", bug.name()));
@@ -113,13 +113,13 @@ fn render_report(report: &Report, stories: &[Story], real_s: f64, args: &Simulat
         text += &coverage(report);
     }
     // A trace ends with them.
-    if !stories.is_empty() && !args.trace {
-        let _ = write!(text, "\n{}", stories::text(stories));
+    if !failure_reports.is_empty() && !args.trace {
+        let _ = write!(text, "\n{}", failure_reports::text(failure_reports));
     }
     for unknown in &report.verdict.unknowns {
         let _ = writeln!(text, "not judged: {} of {}: {}", unknown.rule.name(), unknown.subject, unknown.reason);
     }
-    let summary = match stories.len() {
+    let summary = match failure_reports.len() {
         0 => "nothing was found".to_owned(),
         count => counted(count, "finding"),
     };

@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use lookback_checker::format_duration;
 use lookback_command::counted;
+use lookback_reporting::failure_report::FailureReport;
 use lookback_reporting::lines::Lines;
-use lookback_reporting::story::Story;
 use lookback_sim::campaign::{REACHES_ALL_FROM, SeedResult};
 use lookback_sim::{Campaign, Finding, Sometimes, recovery};
 
-use super::{command, promises, stories};
+use super::{command, failure_reports, promises};
 
 const FAULT_KINDS_PER_LINE: usize = 4;
 /// How many seeds are named for one cause.
@@ -45,17 +45,17 @@ fn seeds_by_cause(campaign: &Campaign) -> Vec<(&Finding, Vec<u64>)> {
 /// The title of each cause of failing seeds.
 pub type Titles = BTreeMap<Finding, String>;
 
-/// For stored results: the story of each cause as far as they tell it, with the command that tells all of it.
-pub fn stored_stories(campaign: &Campaign) -> Vec<(Finding, Story)> {
+/// For stored results: the failure report of each cause as far as they tell it, with the command that tells all of it.
+pub fn stored_reports(campaign: &Campaign) -> Vec<(Finding, FailureReport)> {
     let causes = seeds_by_cause(campaign).into_iter();
-    let stories = causes.filter_map(|(cause, seeds)| {
+    let failure_reports = causes.filter_map(|(cause, seeds)| {
         let seed = *seeds.first()?;
         let description = campaign.seeds.get(&seed)?.told.clone();
-        let mut story = stories::of_description(&description.unwrap_or_else(|| cause.to_string()));
-        story.command("repeat", &command::for_seed(&campaign.kind, seed));
-        Some((cause.clone(), story))
+        let mut failure_report = failure_reports::of_description(&description.unwrap_or_else(|| cause.to_string()));
+        failure_report.command("repeat", &command::for_seed(&campaign.kind, seed));
+        Some((cause.clone(), failure_report))
     });
-    stories.collect()
+    failure_reports.collect()
 }
 
 /// The name of a rare situation, with what happens in it if that is declared.

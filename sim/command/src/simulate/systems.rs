@@ -181,7 +181,8 @@ impl AnyPlan {
         self
     }
 
-    /// A line for each listed fault that the run has not met. A plan that has gone stale would otherwise pass unnoticed.
+    /// A line for each listed fault that the run has not met. A plan that has gone stale would otherwise pass
+    /// unnoticed.
     pub fn missed_faults(&self, report: &Report) -> String {
         let Self::Reference(plan) = self else {
             return String::new();

@@ -13,8 +13,8 @@ use std::fmt::Write;
 
 use lookback_checker::format_duration;
 use lookback_protocol::time::SECOND_US;
-use lookback_reporting::story::plain::{self, TableDefinition};
-use lookback_reporting::story::{Story, brief};
+use lookback_reporting::failure_report::plain::{self, TableDefinition};
+use lookback_reporting::failure_report::{FailureReport, brief};
 use lookback_sim::{Exchange, Logged, Report};
 use serde_json::Value;
 
@@ -26,8 +26,8 @@ const SIDE_CHARS_MAX: usize = 300;
 const ACTOR_WIDTH: usize = 7;
 const OPERATION_WIDTH: usize = 25;
 
-/// The trace of a run that has kept its whole log. It ends with the stories of its findings.
-pub fn render(report: &Report, stories: &[Story]) -> String {
+/// The trace of a run that has kept its whole log. It ends with the failure reports of its findings.
+pub fn render(report: &Report, failure_reports: &[FailureReport]) -> String {
     let mut text = format!(
         "seed {} of {}: the true time, who acts (c0, c1, … are clients), and each request → its response\n",
         report.plan.seed, report.plan.profile.name
@@ -42,8 +42,8 @@ pub fn render(report: &Report, stories: &[Story]) -> String {
         // Writing to memory does not fail.
         let _written = writeln!(text, "{}", line.trim_end());
     }
-    for story in stories {
-        let _written = writeln!(text, "\n{}", names.in_text(&story.text(None)));
+    for failure_report in failure_reports {
+        let _written = writeln!(text, "\n{}", names.in_text(&failure_report.text(None)));
     }
     text
 }

@@ -2,6 +2,7 @@
 #![cfg(all(madsim, unix))]
 #![cfg(test)]
 
+mod failure_reports;
 #[cfg(unix)]
 #[path = "../../../../conformance/tests/product/guarded.rs"]
 mod guarded;
@@ -11,4 +12,3 @@ mod reference;
 mod rows;
 mod saved_case;
 mod simulate;
-mod stories;

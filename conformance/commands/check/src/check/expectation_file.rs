@@ -28,7 +28,7 @@ pub struct ExpectationFile {
     destination: Option<PathBuf>,
     /// How this run reaches the service, if the update is to record that.
     measured_with: Option<String>,
-    /// Whether the run draws all generated programs, so that an update keeps nothing of earlier ones.
+    /// Whether the run generates all generated programs, so that an update keeps nothing of earlier ones.
     replaces_generated: bool,
 }
 

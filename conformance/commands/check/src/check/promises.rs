@@ -5,7 +5,7 @@
 //!
 //! | module | job |
 //! | --- | --- |
-//! | `generated` | makes a case of each program of the state machine, with an id from which it can be drawn again |
+//! | `generated` | makes a case of each program of the state machine, with an id from which it can be generated again |
 //! | `search` | decides which of them run |
 //! | `rates` | plans the programs that try the rates and quotas |
 //! | `damage` | says which recovery path a finding of such a program counts against |

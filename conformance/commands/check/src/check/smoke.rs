@@ -1,8 +1,8 @@
 //! The cases of `--profile smoke`.
 //!
-//! They are those of the promises, the stories, and the cheapest further cases that catch each kind of damage on every
-//! path and in every format, a path that returns the items of the wrong time, and a retention that does not last 35
-//! days. None waits for a real timer, and none makes an incremental export of the largest items.
+//! They are those of the promises, the scenarios, and the cheapest further cases that catch each kind of damage on
+//! every path and in every format, a path that returns the items of the wrong time, and a retention that does not last
+//! 35 days. None waits for a real timer, and none makes an incremental export of the largest items.
 
 use std::collections::BTreeMap;
 
@@ -30,7 +30,7 @@ const NOT_IN_GATE: [&str; 12] = [
     "data-system-backup/restores-history",
 ];
 
-/// The stories, and the cheapest cases that catch the data mutants which they leave. The mutation tests compute them.
+/// The scenarios, and the cheapest cases that catch the data mutants which they leave. The mutation tests compute them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SmokeProfile {

@@ -158,8 +158,8 @@ impl<'a> CheckCommand<'a> {
         if let Some(resume_store) = &resume_store {
             cases = invocation::unjudged(resume_store, corpus, &cases);
         }
-        if generated::are_drawn(selection, corpus) {
-            // The probes that an earlier invocation has not finished are drawn again.
+        if generated::are_generated(selection, corpus) {
+            // The probes that an earlier invocation has not finished are generated again.
             cases.retain(|case| !case.id.starts_with(GENERATED));
         }
         Ok(Self {

@@ -45,7 +45,7 @@ fn explanation(case: &CaseReport) -> String {
             "the expectations say that it does not pass; --update-expectations takes it out of them\n{}",
             case.repeat
         ),
-        _ => super::terminal::stories::of_case(case, 1).text(None),
+        _ => super::terminal::failure_reports::of_case(case, 1).text(None),
     }
 }
 
@@ -141,9 +141,9 @@ fn list(heading: &str, changes: &[&CaseChange]) -> String {
 
 fn details(case: &CaseReport) -> String {
     let title = escape_html(&case.title);
-    let story = explanation(case).replace("```", "'''");
+    let failure_report = explanation(case).replace("```", "'''");
     let summary = format!("<b>{}</b> {}: {title}", verdict_label(case), case.id);
-    format!("<details><summary>{summary}</summary>\n\n```text\n{story}```\n\n</details>\n\n")
+    format!("<details><summary>{summary}</summary>\n\n```text\n{failure_report}```\n\n</details>\n\n")
 }
 
 fn escape_html(text: &str) -> String {

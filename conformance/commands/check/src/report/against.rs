@@ -140,7 +140,7 @@ fn with_repetitions(
     for case in &mut report.cases {
         let was_cut_off = case.ending().0 == Verdict::Indeterminate && !case.has_wrong_items();
         let mut runs = suspects.pairs_of(&case.id).iter().map(|it| &build(it).run);
-        if was_cut_off && let Some(complete) = runs.find(|it| it.trail.calls.is_complete) {
+        if was_cut_off && let Some(complete) = runs.find(|it| it.check_log.calls.is_complete) {
             **case = complete.clone();
         }
     }

@@ -7,7 +7,7 @@ use lookback_case_format::corpus::Strength;
 use lookback_case_format::program::ProgramKind;
 use lookback_findings::finding::{Finding, Findings, Tier};
 use lookback_findings::words;
-use lookback_reporting::story::Story;
+use lookback_reporting::failure_report::FailureReport;
 use lookback_runner::run::{CaseResult, Verdict};
 use lookback_stored_files::expectations::changes::{Change, CountsAtPlace};
 use lookback_stored_files::expectations::{OWN, Standing};
@@ -44,7 +44,7 @@ pub struct CaseReport {
     /// The command that repeats this case.
     pub repeat: String,
     /// The failure of a long history after shrinking, which a report tells in place of all its calls.
-    pub shrunk: Option<Story>,
+    pub shrunk: Option<FailureReport>,
 }
 
 impl Deref for CaseReport {

@@ -71,7 +71,7 @@ fn reported(corpus: &Corpus, part: &str) -> String {
         leftovers: Vec::new(),
         took_s: 0.0,
         losses: Vec::new(),
-        trail: Default::default(),
+        check_log: Default::default(),
     }));
     assert!(!runs.is_empty(), "{part}");
     let target = TargetReport { name: String::new(), url: None, versions: Vec::new(), movable_clock: true };

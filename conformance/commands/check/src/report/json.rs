@@ -37,9 +37,9 @@ struct Document<'a> {
     /// With `--path`: its rules in the order of building, and which of them hold.
     #[serde(default, skip_serializing_if = "<[_]>::is_empty")]
     rules: &'a [super::rules::RuleRow],
-    /// For each failing case, its story as the terminal tells it, line by line.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    stories: BTreeMap<&'a str, Vec<String>>,
+    /// For each failing case, its failure report as the terminal prints it, line by line.
+    #[serde(rename = "stories", default, skip_serializing_if = "BTreeMap::is_empty")]
+    failure_reports: BTreeMap<&'a str, Vec<String>>,
     /// The warnings that the run has printed.
     // Only for the schema: `lookback_command::write_report` adds them to every report.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -69,7 +69,7 @@ pub fn render(
         incidents: Some(outcome.incidents()).filter(|it| !it.is_empty()),
         promises: &report.promises,
         rules: &report.rules,
-        stories: stories(report),
+        failure_reports: failure_reports(report),
         warnings: Vec::new(),
         causes: causes::of(&report.cases),
         found: found_in(&report.cases),
@@ -77,13 +77,13 @@ pub fn render(
     serde_json::to_string_pretty(&document).unwrap_or_default() + "\n"
 }
 
-fn stories(report: &Report) -> BTreeMap<&str, Vec<String>> {
+fn failure_reports(report: &Report) -> BTreeMap<&str, Vec<String>> {
     let failing = report.cases.iter().filter(|it| it.failure.is_some());
-    let stories = failing.map(|case| {
-        let text = super::terminal::stories::of_case(case, 1).text(None);
+    let failure_reports = failing.map(|case| {
+        let text = super::terminal::failure_reports::of_case(case, 1).text(None);
         (case.id.as_str(), text.lines().map(str::to_owned).collect())
     });
-    stories.collect()
+    failure_reports.collect()
 }
 
 /// The JSON Schema of a report.

@@ -41,7 +41,7 @@ impl Report {
         self.losses.extend(record.losses().into_iter().filter(is_dropped));
     }
 
-    /// Whether the case of a loss fails the run by itself, so that its story tells the loss.
+    /// Whether the case of a loss fails the run by itself, so that its failure report tells the loss.
     pub(super) fn tells(&self, loss: &Loss) -> bool {
         let case = self.cases.iter().find(|it| it.id == loss.case);
         case.is_some_and(|it| it.standing == Standing::Unexpected && !it.is_repair())

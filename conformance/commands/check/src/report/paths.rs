@@ -334,7 +334,7 @@ impl Cell {
         }
     }
 
-    /// Like [`Self::in_words`], beside stories that quote what these cases have got right.
+    /// Like [`Self::in_words`], beside failure reports that quote what these cases have got right.
     pub fn in_words_of_build(&self) -> String {
         match self.answer {
             PathAnswer::NotJudged | PathAnswer::NotProved(_) if self.compared_count > 0 => {

@@ -36,7 +36,7 @@ use lookback_findings::margins::DAY_S;
 use lookback_findings::words;
 use lookback_gate::evidence::{Coverage, Evidence};
 use lookback_gate::outcome::nothing_unexpected;
-use lookback_reporting::story::Story;
+use lookback_reporting::failure_report::FailureReport;
 pub use lookback_stored_files::expectations::PromiseAnswer as Answer;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -102,7 +102,7 @@ pub struct PromiseRow {
     names_wait: bool,
     /// That failure after shrinking.
     #[serde(skip)]
-    story: Option<Story>,
+    failure_report: Option<FailureReport>,
 }
 
 /// What a table needs of a row in a JSON report.
@@ -140,7 +140,7 @@ impl PromiseRow {
             breach: None,
             is_vague: false,
             names_wait: false,
-            story: None,
+            failure_report: None,
         }
     }
 

@@ -21,10 +21,9 @@ use lookback_case_format::knowledge::{rule_of_files, rule_of_finding, rule_of_op
 use lookback_case_format::program::flattened;
 use lookback_case_format::recovery_paths;
 use lookback_findings::finding::{Finding, Insight, Kind, Place, RecoveryPath, Tier, Verdict};
-use lookback_findings::story;
 use lookback_findings::verdict::reason::ReasonKind;
-use lookback_findings::words;
-use lookback_reporting::story::Story;
+use lookback_findings::{failure_report, words};
+use lookback_reporting::failure_report::FailureReport;
 use lookback_stored_files::expectations::Standing;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -64,7 +63,7 @@ pub struct RuleRow {
     pub is_weak: bool,
     /// One for each way in which it is broken, the most harmful first.
     #[serde(skip)]
-    stories: Vec<(DefectRank, Story)>,
+    failure_reports: Vec<(DefectRank, FailureReport)>,
 }
 
 /// Orders defects by their harm: whether the evidence is weak, the tier, and whether valid requests are still served.
@@ -91,7 +90,7 @@ struct Judge<'a> {
 fn findings(run: &CaseReport) -> Vec<&Finding> {
     let mut findings = run.findings();
     if run.verdict == Verdict::Fail {
-        findings.extend(&run.trail.further_findings);
+        findings.extend(&run.check_log.further_findings);
     }
     findings.retain(|it| it.tier().is_some());
     // An error page is no second defect for not being JSON.
@@ -223,7 +222,7 @@ impl Defect<'_> {
 
     /// Whether it leaves open what its case is about, which the last step and the comparisons of items show.
     fn hides_its_case(&self) -> bool {
-        is_last(self.case, self.finding) || !self.run.trail.calls.is_complete || self.run.tier() == Some(Tier::Data)
+        is_last(self.case, self.finding) || !self.run.check_log.calls.is_complete || self.run.tier() == Some(Tier::Data)
     }
 
     /// Whether `other` can be the same defect, so that its repair may well repair that too.
@@ -252,19 +251,19 @@ impl Defect<'_> {
         finding.is_wrong_status_or_error() && !finding.is_wrong_rejection()
     }
 
-    fn story(&self, corpus: &Corpus) -> Story {
-        let mut story = story::of(self.finding);
+    fn failure_report(&self, corpus: &Corpus) -> FailureReport {
+        let mut failure_report = failure_report::of(self.finding);
         let clause = corpus.clauses.get(self.clause);
-        story.fact("rule", &clause.map(|it| it.citation()).unwrap_or_default());
-        story.fact("case", &self.case.title);
-        story.command("repeat", &self.run.repeat);
-        story.title = format!("FAIL  {}: {}", self.case.id, story.title);
-        story
+        failure_report.fact("rule", &clause.map(|it| it.citation()).unwrap_or_default());
+        failure_report.fact("case", &self.case.title);
+        failure_report.command("repeat", &self.run.repeat);
+        failure_report.title = format!("FAIL  {}: {}", self.case.id, failure_report.title);
+        failure_report
     }
 
     /// One line. Only the case can say what was wrong with a request, or why it expects a particular value.
     fn words(&self) -> String {
-        let title = story::title(self.finding);
+        let title = failure_report::title(self.finding);
         match self.is_of_refusal() || self.finding.asserted.is_some() {
             true => format!("{title} ({})", self.case.title),
             false => title,
@@ -283,7 +282,7 @@ fn broken(corpus: &Corpus, clause: &str, stage: Stage, mut all: Vec<&Defect<'_>>
         reason: all.first().map(|it| it.words()),
         case: all.first().map(|it| it.case.id.clone()),
         is_weak: all.iter().all(|it| it.is_weak()),
-        stories: Vec::from_iter(all.iter().map(|it| (it.rank(), it.story(corpus)))),
+        failure_reports: Vec::from_iter(all.iter().map(|it| (it.rank(), it.failure_report(corpus)))),
     }
 }
 
@@ -310,7 +309,7 @@ pub fn rows(corpus: &Corpus, report: &Report, path: RecoveryPath) -> Vec<RuleRow
                     reason,
                     case: None,
                     is_weak: false,
-                    stories: Vec::new(),
+                    failure_reports: Vec::new(),
                 }
             }
         });

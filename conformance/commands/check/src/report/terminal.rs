@@ -1,10 +1,10 @@
 //! The terminal report, which shows what to do next. The page and the JSON hold everything.
 //!
-//! [`stories`]: the failures in short; [`case`]: one case in full; [`summary`]: the last lines; [`lines`]: two-column
-//! layout.
+//! [`failure_reports`]: the failures in short; [`case`]: one case in full; [`summary`]: the last lines; [`lines`]:
+//! two-column layout.
 
 mod case;
-pub(super) mod stories;
+pub(super) mod failure_reports;
 mod summary;
 
 use comfy_table::{CellAlignment, Table, presets};
@@ -17,8 +17,8 @@ use lookback_stored_files::expectations::Standing;
 use super::paths::PathsRow;
 use super::{CaseReport, Figures, Outcome, Report, actions, causes};
 pub use case::{details_of, headline};
+use lookback_reporting::failure_report;
 use lookback_reporting::lines::{self, Lines};
-use lookback_reporting::story;
 pub(super) use summary::repairs;
 
 /// The length limit of requests and responses, in characters. The other formats show more.
@@ -74,7 +74,7 @@ pub(super) fn render(
     let is_selection = report.profile.starts_with("selection");
     let head = match paths {
         _ if is_gate && !layout.verbose => what_got_worse(report, &cases, layout),
-        // A table says no more than the story of a single case.
+        // A table says no more than the failure report of a single case.
         Some(paths) if !(is_gate || is_selection && report.cases.len() == 1) => {
             table_of_paths(paths, report, if layout.verbose { REMARKS_MAX } else { 1 })
         }
@@ -88,8 +88,8 @@ pub(super) fn render(
     if layout.verbose {
         let mut body = String::new();
         for case in cases {
-            let details =
-                stories::as_preface(case, layout.columns) + &case::render(case, SHOWN_CHARS_MAX, layout.columns);
+            let details = failure_reports::as_preface(case, layout.columns)
+                + &case::render(case, SHOWN_CHARS_MAX, layout.columns);
             body += &(entry(&headline(case), &details) + "\n");
         }
         let table = sanitised(&format!("{}\n\n", table(report)));
@@ -97,9 +97,11 @@ pub(super) fn render(
     }
     let blocked_ids = paths.map(|it| it.blocked_ids(report)).unwrap_or_default();
     // No fix of a failure explains the cases without a finding, so they are never left out.
-    let stories = stories::of(&cases, &blocked_ids);
-    let lists = [stories.failures, stories.without_finding].map(|stories| {
-        story::listing(&stories, "--verbose and --html FILE show all", |it| entry(&it.title, &it.body(layout.columns)))
+    let failure_reports = failure_reports::of(&cases, &blocked_ids);
+    let lists = [failure_reports.failures, failure_reports.without_finding].map(|failure_reports| {
+        failure_report::listing(&failure_reports, "--verbose and --html FILE show all", |it| {
+            entry(&it.title, &it.body(layout.columns))
+        })
     });
     head + &lists.concat() + &foot
 }

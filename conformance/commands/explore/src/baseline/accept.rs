@@ -6,6 +6,8 @@
 
 use lookback_case_format::case::Case;
 use lookback_command::CommandError;
+use lookback_differential_items::difference::DifferenceKind;
+use lookback_differential_items::execute::DifferingPart;
 use lookback_engine::baseline::RunPair;
 use lookback_findings::finding::{Tier, mask_volatile};
 use lookback_judge::baseline::cause::DefectCause;
@@ -13,8 +15,6 @@ use lookback_judge::baseline::cause::DefectCause;
 use super::Builds;
 use super::build::Sample;
 use super::findings::name_of;
-use lookback_differential_items::difference::DifferenceKind;
-use lookback_differential_items::execute::DifferingPart;
 
 /// The cause that `check` would give this difference of an item program, and from which its name follows. `None` for
 /// wrong data and for a missing response, which are named by their titles.

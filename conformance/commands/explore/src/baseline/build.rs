@@ -7,6 +7,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use futures::{StreamExt as _, TryStreamExt as _};
 use lookback_case_format::program::Program;
 use lookback_command::CommandError;
+use lookback_differential_items::ServicePair;
+use lookback_differential_items::difference::DifferenceKind;
+use lookback_differential_items::execute::{DifferingPart, ProgramResult};
 use lookback_engine::baseline::SampleRun;
 use lookback_findings::finding::checksum;
 use lookback_gate::baseline::Scope;
@@ -14,14 +17,11 @@ use lookback_judge::baseline::{self, CheckResults, CheckedRun};
 use lookback_runner::run::CaseResult;
 use lookback_traffic::program::Program as ItemProgram;
 
-use crate::draw::{Drawn, ONLY_POSITION};
+use crate::generate::{GeneratedProgram, ONLY_POSITION};
 use crate::run::Explorer;
 use crate::run::recovery::Execution;
 use crate::settings::ItemSettings;
 use crate::shrink::truncate_after;
-use lookback_differential_items::ServicePair;
-use lookback_differential_items::difference::DifferenceKind;
-use lookback_differential_items::execute::{DifferingPart, ProgramResult};
 
 /// One build of a service.
 pub struct Build {
@@ -40,9 +40,9 @@ pub(super) enum Sample {
     Saved(Box<Program>),
     /// A random program of backups, restores, exports and imports.
     Recovery {
-        /// The program as the generator has drawn it.
-        drawn: Drawn,
-        /// `drawn` in the form that the runner takes.
+        /// The program as the generator has generated it.
+        generated: GeneratedProgram,
+        /// `generated` in the form that the runner takes.
         program: Box<Program>,
     },
     /// A random program of item operations.
@@ -56,18 +56,18 @@ impl Sample {
 
     /// The sample of a recovery program that has already run.
     pub fn of_execution(execution: &Execution) -> Self {
-        Self::Recovery { drawn: execution.program.clone(), program: Box::new(execution.case.clone()) }
+        Self::Recovery { generated: execution.program.clone(), program: Box::new(execution.case.clone()) }
     }
 
-    pub fn of_drawn(drawn: Drawn) -> Self {
-        let program = Box::new(drawn.runnable(ONLY_POSITION));
-        Self::Recovery { drawn, program }
+    pub fn of_generated(generated: GeneratedProgram) -> Self {
+        let program = Box::new(generated.runnable(ONLY_POSITION));
+        Self::Recovery { generated, program }
     }
 
     /// `None` unless it is a random recovery program.
-    pub fn drawn(&self) -> Option<&Drawn> {
+    pub fn generated(&self) -> Option<&GeneratedProgram> {
         match self {
-            Self::Recovery { drawn, .. } => Some(drawn),
+            Self::Recovery { generated, .. } => Some(generated),
             Self::Saved(_) | Self::Items(_) => None,
         }
     }
@@ -77,10 +77,10 @@ impl Sample {
     pub fn up_to(&self, last_step: Option<usize>) -> Self {
         match self {
             Self::Saved(_) => self.clone(),
-            Self::Recovery { drawn, .. } => {
-                let drawn = drawn.ending_at(last_step);
-                match drawn.runnable_if_valid() {
-                    Some(program) => Self::Recovery { drawn, program: Box::new(program) },
+            Self::Recovery { generated, .. } => {
+                let generated = generated.ending_at(last_step);
+                match generated.runnable_if_valid() {
+                    Some(program) => Self::Recovery { generated, program: Box::new(program) },
                     None => self.clone(),
                 }
             }

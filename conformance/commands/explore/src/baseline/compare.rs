@@ -11,23 +11,23 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use futures::{StreamExt as _, TryStreamExt as _};
 use lookback_case_format::case::Case;
 use lookback_command::{CommandError, Shard};
+use lookback_differential_items::execute::ProgramResult;
+use lookback_differential_items::results::CampaignResult;
 use lookback_engine::baseline::{RunPair, SampleRun as _};
 use lookback_findings::verdict::reason::Prerequisite;
 
 use super::Builds;
 use super::build::{Sample, SampleResult};
 use super::findings::count_of_common_checks;
-use super::repeat::{Draw, Recipe};
+use super::repeat::{Generate, Recipe};
 use crate::judge::recovery::RecoverySummary;
 use crate::run::recovery::{Execution, model_failure};
-use lookback_differential_items::execute::ProgramResult;
-use lookback_differential_items::results::CampaignResult;
 
 /// A sample that has run on the change, and not yet on the baseline.
 struct HalfRun {
     sample: Sample,
     on_change: SampleResult,
-    draw: Draw,
+    generate: Generate,
     /// See [`Recipe::wait_s_max`].
     wait_s_max: Option<u64>,
 }
@@ -41,11 +41,11 @@ impl HalfRun {
         let cut = move |sample: Sample| {
             if last_step.is_some() { sample.up_to(last_step) } else { sample }
         };
-        let redraw = execution.redraw.clone();
+        let regenerate = execution.regenerate.clone();
         Self {
             sample: cut(Sample::of_execution(execution)),
             on_change: SampleResult::of_case(execution.run.clone()),
-            draw: Arc::new(move || cut(Sample::of_drawn(redraw()))),
+            generate: Arc::new(move || cut(Sample::of_generated(regenerate()))),
             wait_s_max: Some(wait_s_max),
         }
     }
@@ -84,7 +84,7 @@ impl Builds<'_> {
             half_runs.push(HalfRun {
                 sample: sample.clone(),
                 on_change,
-                draw: Arc::new(move || sample.clone()),
+                generate: Arc::new(move || sample.clone()),
                 wait_s_max: None,
             });
         }
@@ -149,7 +149,7 @@ impl Builds<'_> {
         let half_run = HalfRun {
             sample: Sample::Items(program),
             on_change: SampleResult::of_items(&result),
-            draw: Arc::new(move || Sample::Items(plan.program(number))),
+            generate: Arc::new(move || Sample::Items(plan.program(number))),
             wait_s_max: None,
         };
         self.compare(vec![half_run]).await?;
@@ -212,7 +212,7 @@ impl Builds<'_> {
         for direction in self.directions() {
             direction.state().recipes.push(Recipe {
                 id: id.clone(),
-                draw: Arc::clone(&half_run.draw),
+                generate: Arc::clone(&half_run.generate),
                 wait_s_max: half_run.wait_s_max,
             });
         }

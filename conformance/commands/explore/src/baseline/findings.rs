@@ -5,21 +5,20 @@
 
 use lookback_case_format::corpus::Strength;
 use lookback_case_format::knowledge::{self, Weight, rule_of_finding};
+use lookback_differential_items::difference::DifferenceKind;
+use lookback_differential_items::execute::{DifferingPart, DifferingStep};
 use lookback_engine::baseline::{EARLY_END, RunPair, SampleRun as _, Sighting, Suspect, Suspects};
 use lookback_findings::finding::{RecoveryPath, Tier, mask_volatile};
-use lookback_findings::story;
-use lookback_findings::words;
+use lookback_findings::{failure_report, words};
 use lookback_gate::baseline::{BaselineStanding, Entry, Sides};
 use lookback_judge::baseline::cause::DefectCause;
 use lookback_judge::baseline::{self, CheckId};
-use lookback_reporting::story::Event;
+use lookback_reporting::failure_report::Event;
 
 use super::accept;
 use super::build::{Defect, Sample, SampleResult};
-use crate::draw::Drawn;
+use crate::generate::GeneratedProgram;
 use crate::report::truncate;
-use lookback_differential_items::difference::DifferenceKind;
-use lookback_differential_items::execute::{DifferingPart, DifferingStep};
 
 /// A check that one run gets wrong in places where the other run does not, or the early end of a run.
 pub(super) struct Discrepancy {
@@ -77,11 +76,11 @@ impl Discrepancy {
         // The name for `--accept` comes from the cause that `check` would give the finding.
         let lost_check = None;
         let cause = DefectCause::of(&finding, lost_check, mask_volatile(&title), clause.unwrap_or_default());
-        let expected = story::expected(&finding);
+        let expected = failure_report::expected(&finding);
         Self {
             step: finding.step.index,
-            headline: story::title(&finding),
-            events: story::events(&finding),
+            headline: failure_report::title(&finding),
+            events: failure_report::events(&finding),
             clause: rule_of_finding(&finding, &[]).map(str::to_owned),
             name: cause.name(),
             place: truncate(&words::step(&finding)),
@@ -277,8 +276,8 @@ pub(super) fn count_of_common_checks(pair: &RunPair<SampleResult>, sample: &Samp
     let change = &pair.change.results;
     let count = match sample {
         Sample::Saved(_) => 0,
-        Sample::Recovery { drawn, .. } => {
-            let checks = checks_of_recovered_items(drawn).into_iter();
+        Sample::Recovery { generated, .. } => {
+            let checks = checks_of_recovered_items(generated).into_iter();
             checks.filter(|it| change.is_comparable(it, baseline)).count()
         }
         Sample::Items(program) => {
@@ -291,7 +290,7 @@ pub(super) fn count_of_common_checks(pair: &RunPair<SampleResult>, sample: &Samp
 
 /// The checks of a program that compare recovered items. A check is left out if a result without items may pass it,
 /// because a service that loses everything would pass it too.
-fn checks_of_recovered_items(program: &Drawn) -> Vec<CheckId> {
+fn checks_of_recovered_items(program: &GeneratedProgram) -> Vec<CheckId> {
     let mut checks = Vec::new();
     for (index, origin) in program.origins().enumerate() {
         if origin.compares_items && !origin.may_be_empty {

@@ -16,13 +16,13 @@ use super::build::{Sample, SampleResult};
 use super::{Build, Builds};
 
 /// Returns the same sample at each call.
-pub(super) type Draw = Arc<dyn Fn() -> Sample + Send + Sync>;
+pub(super) type Generate = Arc<dyn Fn() -> Sample + Send + Sync>;
 
 /// Generates a sample again, which takes less memory than keeping it.
 #[derive(Clone)]
 pub(super) struct Recipe {
     pub id: String,
-    pub draw: Draw,
+    pub generate: Generate,
     /// The longest that the sample may wait for the service, in seconds, if that is not `--max-wait`.
     pub wait_s_max: Option<u64>,
 }
@@ -35,7 +35,7 @@ struct Renewed {
 
 impl Renewed {
     async fn run(&self, recipe: &Recipe) -> Result<RunPair<SampleResult>, CommandError> {
-        let sample = (recipe.draw)();
+        let sample = (recipe.generate)();
         let (baseline, change) = futures::try_join!(
             self.baseline.run_waiting(&sample, recipe.wait_s_max),
             self.change.run_waiting(&sample, recipe.wait_s_max)
@@ -53,7 +53,7 @@ impl Builds<'_> {
     /// The sample with this id, truncated after `last_step` if that is given.
     pub(super) fn sample(&self, id: &str, last_step: Option<usize>) -> Option<Sample> {
         let recipe = self.state().recipes.iter().find(|it| it.id == id)?.clone();
-        Some((recipe.draw)().up_to(last_step))
+        Some((recipe.generate)().up_to(last_step))
     }
 
     /// Runs the samples on both builds in new processes. Returns whether the pairs can be judged.
@@ -100,7 +100,7 @@ impl Repeater<SampleResult> for Builds<'_> {
         for jobs in turns {
             let recipes = Vec::from_iter(jobs.iter().filter_map(|job| {
                 let sample = self.sample(&job.sample, job.last_step)?;
-                Some(Recipe { id: job.sample.clone(), draw: Arc::new(move || sample.clone()), wait_s_max: None })
+                Some(Recipe { id: job.sample.clone(), generate: Arc::new(move || sample.clone()), wait_s_max: None })
             }));
             let mut pairs = Vec::new();
             let turn = self.run_turn(Scope::Alone, &recipes, |it| pairs.push(it));

@@ -30,8 +30,8 @@ pub(super) struct Tally {
 }
 
 impl<'a> Builds<'a> {
-    /// The programs are drawn for `leader`, which is the given `service`. Only differences of `tier` or a more severe
-    /// one count, and of those only the firm ones unless the run `is_strict`.
+    /// The programs are generated for `leader`, which is the given `service`. Only differences of `tier` or a more
+    /// severe one count, and of those only the firm ones unless the run `is_strict`.
     pub(crate) fn of_services(
         [leader, follower]: [&'a Build; 2],
         service: Service,

@@ -11,6 +11,7 @@ use std::path::PathBuf;
 use lookback_case_format::corpus::Source;
 use lookback_case_format::program::Program;
 use lookback_command::CommandError;
+use lookback_differential_items::ServicePair;
 use lookback_engine::baseline::{Repeater as _, SampleRun as _};
 use lookback_findings::finding::{Findings, Got, Tier};
 use lookback_findings::words;
@@ -27,7 +28,6 @@ use crate::judge::services::{Service, ServiceDifference};
 use crate::save::{FailingProgram, SaveOptions, ShrinkProgress, clauses, internal_error};
 use crate::shrink::ShrunkItemProgram;
 use crate::shrink::assertion::Gaps;
-use lookback_differential_items::ServicePair;
 
 /// The least severe tier, so that defects of every severity count while shrinking. The tier of the regression would be
 /// too strict a filter, because a difference may get another tier once its item program is converted to a case.
@@ -227,7 +227,7 @@ fn wrong_values(run: &SampleResult, step: Option<usize>) -> Vec<&Got> {
 /// Converts a regression of a recovery program to the finding that a run without a baseline would report.
 fn finding_of(regression: &Regression) -> Option<FailureGroup> {
     let discrepancy = &regression.discrepancy;
-    let program = regression.sample.drawn()?;
+    let program = regression.sample.generated()?;
     let failure = failure_of(discrepancy, &regression.on_baseline, &regression.on_change)?;
     // Cite the rule of DynamoDB that the generator has given for this step (its `origin`), or else that of the
     // discrepancy, or else none.
@@ -290,7 +290,7 @@ fn failures(run: &SampleResult) -> Vec<TrackedFailure> {
     }
     // No step asserts those fields, so they are not in `failure`. They are the further findings that have an
     // `assertion`.
-    let mut wrong_fields = result.trail.further_findings.clone();
+    let mut wrong_fields = result.check_log.further_findings.clone();
     wrong_fields.retain(|it| it.assertion.is_some());
     failures.extend(TrackedFailure::all_of(&Findings(wrong_fields)));
     failures

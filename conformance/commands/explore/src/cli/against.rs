@@ -32,8 +32,8 @@ impl Services {
         }
     }
 
-    /// The service for which the programs are drawn. Those for a real clock run on a movable one too, but not the other
-    /// way round.
+    /// The service for which the programs are generated. Those for a real clock run on a movable one too, but not the
+    /// other way round.
     fn leader(&self) -> Service {
         if self.endpoint.has_movable_clock() && !self.against.has_movable_clock() {
             Service::Against
@@ -189,9 +189,9 @@ impl ExploreCommand<'_> {
     /// Prints a case that `service` fails, and gives its difference the commands that run it there.
     fn add_saved_difference(&self, comparison: &mut ServiceComparison, service: Service, saved: &Saved) {
         let args = self.args.of_service(service);
-        let story = args.story_of_saved(saved).text(columns());
+        let failure_report = args.report_of_saved(saved).text(columns());
         let name = comparison.name_of(service);
-        print(&format!("\nsaved, and fails on {name}: {story}"));
+        print(&format!("\nsaved, and fails on {name}: {failure_report}"));
         let mut differences = comparison.differences.iter_mut();
         if let Some(it) = differences.find(|it| it.seen_on == service && it.cause == saved.title) {
             it.repeat = Some(args.check_command(&saved.path));

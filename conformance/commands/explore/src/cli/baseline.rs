@@ -13,10 +13,12 @@ use lookback_case_format::corpus::Corpus;
 use lookback_command::{
     CommandError, INTERRUPTED, Signals, columns, counted, listen, print, print_diagnostic, print_verbatim,
 };
+use lookback_differential_items::ServicePair;
+use lookback_differential_items::results::CampaignResult;
 use lookback_engine::baseline::Logs;
 use lookback_gate::baseline::{BaselineStanding, Comparison, Entry, Files};
+use lookback_reporting::failure_report::{FailureReport, Severity};
 use lookback_reporting::incidents::Incidents;
-use lookback_reporting::story::{Severity, Story};
 use lookback_setup::baseline::{creates_no_table, of_baseline};
 use lookback_setup::owned::supervise;
 
@@ -29,8 +31,6 @@ use crate::judge::exploration::Exploration;
 use crate::judge::recovery::RecoverySummary;
 use crate::report::{ItemReport, ItemRunInfo, deciders};
 use crate::save::{ShrinkProgress, origin};
-use lookback_differential_items::ServicePair;
-use lookback_differential_items::results::CampaignResult;
 
 pub(super) struct Services {
     change: OpenedService,
@@ -292,7 +292,7 @@ impl ExploreCommand<'_> {
     /// from which the JUnit, HTML and JSON reports are written.
     fn add_saved(&self, comparison: &mut Comparison, saved: &[Saved]) {
         for case in saved {
-            print(&format!("\nsaved: {}", self.args.story_of_saved(case).text(columns())));
+            print(&format!("\nsaved: {}", self.args.report_of_saved(case).text(columns())));
             let is_its_entry =
                 |entry: &&mut Entry| entry.standing == BaselineStanding::Worse && entry.title == case.title;
             if let Some(entry) = comparison.entries.iter_mut().find(is_its_entry) {
@@ -348,16 +348,16 @@ impl ExploreCommand<'_> {
 
 impl ExploreArgs {
     /// How the terminal describes a saved case: its calls if it was shrunk, and the commands that run it.
-    pub(super) fn story_of_saved(&self, saved: &Saved) -> Story {
-        let mut story = Story::new(Severity::default(), &saved.title);
+    pub(super) fn report_of_saved(&self, saved: &Saved) -> FailureReport {
+        let mut failure_report = FailureReport::new(Severity::default(), &saved.title);
         if let Some((shrunk, test_path)) = &saved.test {
             // No clause is cited: the failure is that the other build does better.
             let clause = None;
-            story = shrunk.story(clause);
-            story.command("test", &self.pytest_command(test_path));
+            failure_report = shrunk.failure_report(clause);
+            failure_report.command("test", &self.pytest_command(test_path));
         }
-        story.command("repeat", &self.check_command(&saved.path));
-        story
+        failure_report.command("repeat", &self.check_command(&saved.path));
+        failure_report
     }
 }
 

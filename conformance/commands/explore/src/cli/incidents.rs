@@ -5,18 +5,18 @@
 //! Query, and the file of `--expectations` says that a Query gets no response. The crash is then known, and is excused.
 
 use lookback_command::CommandError;
+use lookback_differential_items::difference::DifferenceKind;
+use lookback_differential_items::results::{CampaignResult, CauseReport};
 use lookback_engine::baseline::try_starts;
+use lookback_reporting::failure_report::Severity;
 use lookback_reporting::incidents::{Excuse, Incident, Incidents};
-use lookback_reporting::story::Severity;
+use lookback_stored_files::expectations::FailingCauses;
 
 use super::ExploreCommand;
 use super::saved::Failures;
 use crate::judge::exploration::Exploration;
 use crate::judge::recovery::{FailureGroup, RecoverySummary};
 use crate::report::{ItemReport, ItemRunInfo};
-use lookback_differential_items::difference::DifferenceKind;
-use lookback_differential_items::results::{CampaignResult, CauseReport};
-use lookback_stored_files::expectations::FailingCauses;
 
 impl ExploreCommand<'_> {
     /// The incidents of a run without a baseline. One is excused if the run has a failure that matches it, and that

@@ -2,13 +2,15 @@
 //!
 //! The caller is `conformance/tests/defects`, which has thousands of services with one generated defect each. It gets
 //! the programs of a [`PlannedRun`] once, from the reference model, and then runs on each service only the few that can
-//! show its defect. Programs are drawn, judged and reported as in the command, but nothing is shrunk or saved.
+//! show its defect. Programs are generated, judged and reported as in the command, but nothing is shrunk or saved.
 
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use lookback_case_format::corpus::{Corpus, Source};
 use lookback_command::CommandError;
+use lookback_differential_items::ServicePair;
+use lookback_differential_items::results::CampaignResult;
 use lookback_gate::outcome::FAILED;
 use lookback_reporting::incidents::IncidentLog;
 use lookback_runner::run::Shared;
@@ -18,7 +20,7 @@ use super::args::ExploreArgs;
 use super::saved::Failures;
 use super::services::OpenedService;
 use super::{ExploreCommand, open_gate_files};
-use crate::draw::Planned;
+use crate::generate::Planned;
 use crate::judge::expectations::ExpectedCauses;
 use crate::judge::exploration::Exploration;
 use crate::judge::recovery::RecoverySummary;
@@ -26,10 +28,8 @@ use crate::report::{ItemReport, ItemRunInfo, corpus};
 use crate::run::{Explorer, TargetFactory};
 use crate::search::items::explore;
 use crate::settings::{CampaignControl, ItemSettings, Settings};
-use lookback_differential_items::ServicePair;
-use lookback_differential_items::results::CampaignResult;
 
-/// A recovery program that a run has drawn.
+/// A recovery program that a run has generated.
 pub struct RecoveryProgram(Planned);
 
 /// A run of the command that has not started.
@@ -39,7 +39,7 @@ pub struct PlannedRun {
     settings: Settings,
     /// The two services whose responses to an item program are compared. Each call of `run_items` replaces the target.
     pair: ServicePair,
-    /// Draws the item programs.
+    /// Generates the item programs.
     plan: ItemSettings,
     control: Arc<CampaignControl>,
 }
@@ -142,8 +142,8 @@ impl PlannedRun {
         self.exploration(result, RecoverySummary::default())
     }
 
-    /// The stories that the command prints about the failures of a run; `None` unless the run fails.
-    pub fn stories(&self, run: &Exploration, corpus: &Corpus) -> Option<String> {
+    /// The failure reports that the command prints about the failures of a run; `None` unless the run fails.
+    pub fn failure_reports(&self, run: &Exploration, corpus: &Corpus) -> Option<String> {
         if run.exit_status() != FAILED {
             return None;
         }

@@ -10,7 +10,7 @@ use crate::judge::exploration::Exploration;
 /// Renders a self-contained page. `recovery_table` is the table of backups, restores and exports, as the terminal shows
 /// it. `told` has the failures, already put into words.
 pub(super) fn render(run: &Exploration, recovery_table: &str, told: &ToldFailures) -> String {
-    let (class, headline) = match (run.exit_status(), told.stories.len()) {
+    let (class, headline) = match (run.exit_status(), told.failure_reports.len()) {
         (0, _) => ("good", "No new failure was found".to_owned()),
         // The run has not passed, but has no failure to show, for example because the service became unreachable.
         (_, 0) => ("bad", "Not everything was compared".to_owned()),
@@ -22,11 +22,11 @@ pub(super) fn render(run: &Exploration, recovery_table: &str, told: &ToldFailure
             section.against {
                 h1 class=(class) { (headline) }
                 p.quiet { "Random calls on " (target) ", with the seed " (run.items.seed) }
-                @for story in &told.stories {
+                @for failure_report in &told.failure_reports {
                     article {
-                        h3 { (story.title) }
-                        @if story.is_repetition { p.quiet { (story.note) } }
-                        pre tabindex="0" { code { (story.body(None)) } }
+                        h3 { (failure_report.title) }
+                        @if failure_report.is_repetition { p.quiet { (failure_report.note) } }
+                        pre tabindex="0" { code { (failure_report.body(None)) } }
                     }
                 }
             }

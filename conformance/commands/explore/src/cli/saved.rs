@@ -2,19 +2,19 @@
 //! a baseline has a report of its own.
 //!
 //! [`Failures::of`] lists the failures before shrinking, [`Failures::note`] adds what became of each while it was
-//! shrunk and saved, and [`Failures::tell`] words them for `cli/output.rs`. Each is printed as a [`Story`]: a title,
-//! the calls, and the expected and actual results.
+//! shrunk and saved, and [`Failures::tell`] words them for `cli/output.rs`. Each is printed as a [`FailureReport`]: a
+//! title, the calls, and the expected and actual results.
 
 use std::path::PathBuf;
 
-use crate::report::stories::story_of_cause;
 use lookback_case_format::corpus::{Clause, Corpus};
 use lookback_command::{columns, counted};
-use lookback_reporting::story::{self, Severity, Story};
+use lookback_reporting::failure_report::{self, FailureReport, Severity};
 use lookback_reproduce::Reproduction;
 
 use super::args::ExploreArgs;
 use crate::judge::exploration::Exploration;
+use crate::report::failure_reports::report_of_cause;
 use crate::save::{SaveEvent, SaveOutcome, Saver};
 
 /// A class of differences that fails the run.
@@ -25,12 +25,12 @@ struct FailingCause {
     /// Whether it only occurs with an injected fault, such as a restart.
     needs_fault: bool,
     /// The description to print if the failure is not shrunk.
-    story: Story,
+    failure_report: FailureReport,
     /// The id of the rule of DynamoDB that it violates; empty if there is none.
     clause: String,
     /// The file of its saved case.
     case: Option<PathBuf>,
-    /// What it has shrunk to, if that tells it better than `story`.
+    /// What it has shrunk to, if that tells it better than `failure_report`.
     shrunk: Option<Reproduction>,
     /// Its pytest file.
     test: Option<PathBuf>,
@@ -64,14 +64,14 @@ impl Failures {
                 needs_fault: finding.fault.is_some(),
                 clause: finding.rule().unwrap_or_default().to_owned(),
                 case: finding.replayed.as_ref().map(|it| PathBuf::from(&it.file)),
-                ..FailingCause::new(finding.cause.clone(), finding.story())
+                ..FailingCause::new(finding.cause.clone(), finding.failure_report())
             });
         }
         for report in run.items.new_causes() {
             let rule = report.cause.rule(report.first_request(), report.clause);
             failures.all.push(FailingCause {
                 clause: rule.unwrap_or_default().to_owned(),
-                ..FailingCause::new(report.cause.to_string(), story_of_cause(report))
+                ..FailingCause::new(report.cause.to_string(), report_of_cause(report))
             });
         }
         failures
@@ -83,8 +83,8 @@ impl Failures {
         let path = event.case.map(PathBuf::from);
         // `Other` is a cause that first showed while another was shrunk, so it is not in the list yet.
         if let SaveOutcome::Other = event.outcome {
-            let story = Story::new(Severity::default(), cause);
-            self.all.push(FailingCause::new(cause.to_owned(), story));
+            let failure_report = FailureReport::new(Severity::default(), cause);
+            self.all.push(FailingCause::new(cause.to_owned(), failure_report));
         }
         let Some(failure) = self.all.iter_mut().find(|it| it.cause == cause) else {
             // The list has every cause that fails the run, so this one is a difference that is in doubt.
@@ -105,52 +105,54 @@ impl Failures {
         command: &str,
     ) -> ToldFailures {
         self.all.sort_by_key(FailingCause::rank);
-        let mut stories: Vec<Story> = Vec::new();
+        let mut failure_reports: Vec<FailureReport> = Vec::new();
         for mut failure in self.all {
             if let Some(saver) = saver {
                 failure.add_saved_case(saver);
             }
-            let story = failure.into_story(args, corpus, command);
+            let failure_report = failure.into_failure_report(args, corpus, command);
             // One response may differ in several places, such as its Items and its Count.
-            let is_repeated = |it: &Story| it.title == story.title && (!args.verbose || it.events == story.events);
-            if !stories.iter().any(is_repeated) {
-                stories.push(story);
+            let is_repeated = |it: &FailureReport| {
+                it.title == failure_report.title && (!args.verbose || it.events == failure_report.events)
+            };
+            if !failure_reports.iter().any(is_repeated) {
+                failure_reports.push(failure_report);
             }
         }
         let mut notes = unconfirmed_line(&self.unconfirmed_cases);
         if let Some(saver) = saver {
             notes += &left_for_later(args, saver);
         }
-        ToldFailures { stories, notes }
+        ToldFailures { failure_reports, notes }
     }
 }
 
 /// The failures of a run, ready to be shown.
 pub struct ToldFailures {
-    pub stories: Vec<Story>,
+    pub failure_reports: Vec<FailureReport>,
     /// Lines on what was not shrunk or saved.
     pub notes: String,
 }
 
 impl ToldFailures {
     pub fn text(&self, is_verbose: bool) -> String {
-        let stories: String = if is_verbose {
-            self.stories.iter().map(|it| it.text(columns()) + "\n").collect()
+        let failure_reports: String = if is_verbose {
+            self.failure_reports.iter().map(|it| it.text(columns()) + "\n").collect()
         } else {
-            story::listing(&self.stories, "--verbose shows all", |it| it.text(columns()))
+            failure_report::listing(&self.failure_reports, "--verbose shows all", |it| it.text(columns()))
         };
-        stories + &self.notes
+        failure_reports + &self.notes
     }
 }
 
 impl FailingCause {
-    fn new(cause: String, story: Story) -> Self {
-        Self { cause, story, ..Self::default() }
+    fn new(cause: String, failure_report: FailureReport) -> Self {
+        Self { cause, failure_report, ..Self::default() }
     }
 
     /// Records the pytest file that shrinking has produced, or else why there is none.
     fn note(&mut self, outcome: SaveOutcome<'_>) {
-        let story = &mut self.story;
+        let failure_report = &mut self.failure_report;
         match outcome {
             SaveOutcome::Tested { shrunk, test } => {
                 self.shrunk = Some(shrunk.clone());
@@ -159,20 +161,20 @@ impl FailingCause {
             SaveOutcome::TimeBound { shrunk } => self.shrunk = Some(shrunk.clone()),
             SaveOutcome::Observed => {}
             SaveOutcome::Duplicate { original } => {
-                story.note = format!(" (probably the defect of {})", original.display());
+                failure_report.note = format!(" (probably the defect of {})", original.display());
                 // The terminal then lists only the title and the note.
-                story.is_repetition = true;
+                failure_report.is_repetition = true;
             }
-            SaveOutcome::NotShrunk { why } => story.fact("no test", why),
-            SaveOutcome::Other => story.fact("seen", "while another failure was shrunk"),
+            SaveOutcome::NotShrunk { why } => failure_report.fact("no test", why),
+            SaveOutcome::Other => failure_report.fact("seen", "while another failure was shrunk"),
         }
     }
 
     fn rank(&self) -> FailureRank {
         FailureRank {
-            is_probable_duplicate: self.story.is_repetition,
+            is_probable_duplicate: self.failure_report.is_repetition,
             occurs_without_fault: !self.needs_fault,
-            severity: self.story.severity,
+            severity: self.failure_report.severity,
             lacks_test: self.test.is_none(),
         }
     }
@@ -190,31 +192,31 @@ impl FailingCause {
         }
     }
 
-    /// The story with its clause and its commands. Without a case, only `run_command` repeats the failure.
-    fn into_story(self, args: &ExploreArgs, corpus: &Corpus, run_command: &str) -> Story {
+    /// The failure report with its clause and its commands. Without a case, only `run_command` repeats the failure.
+    fn into_failure_report(self, args: &ExploreArgs, corpus: &Corpus, run_command: &str) -> FailureReport {
         let clause = corpus.clauses.get(&self.clause);
-        let mut story = self.story;
+        let mut failure_report = self.failure_report;
         match &self.shrunk {
             Some(shrunk) => {
-                story = shrunk.story(clause);
+                failure_report = shrunk.failure_report(clause);
                 match &self.test {
-                    Some(test) => story.command("test", &args.pytest_command(test)),
-                    None => story.fact("no test", shrunk.why_no_test()),
+                    Some(test) => failure_report.command("test", &args.pytest_command(test)),
+                    None => failure_report.fact("no test", shrunk.why_no_test()),
                 }
             }
-            None => story.fact("rule", &clause.map(Clause::citation).unwrap_or_default()),
+            None => failure_report.fact("rule", &clause.map(Clause::citation).unwrap_or_default()),
         }
         let case_command = self.case.as_deref().map(|case| args.check_command(case));
-        story.command("repeat", case_command.as_deref().unwrap_or(run_command));
-        story.title = format!("FAIL  {}", story.title);
+        failure_report.command("repeat", case_command.as_deref().unwrap_or(run_command));
+        failure_report.title = format!("FAIL  {}", failure_report.title);
         // A probable duplicate keeps its note, which names the file of the failure that it duplicates.
         let file = self.test.or(self.case);
         if let Some(file) = file
-            && !story.is_repetition
+            && !failure_report.is_repetition
         {
-            story.note = format!(" ({})", file.display());
+            failure_report.note = format!(" ({})", file.display());
         }
-        story
+        failure_report
     }
 }
 

@@ -11,6 +11,8 @@ use std::time::Instant;
 use lookback_case_format::case::Case;
 use lookback_client::time_limit::GIVEN_UP;
 use lookback_command::{CommandError, EXIT_ERROR, INTERRUPTED, Signals, listen, print_diagnostic};
+use lookback_differential_items::ServicePair;
+use lookback_differential_items::results::CampaignResult;
 use lookback_gate::outcome::NOT_JUDGED;
 use lookback_setup::owned::supervise;
 
@@ -27,8 +29,6 @@ use crate::run::Explorer;
 use crate::save::{self, Drafts, Saver};
 use crate::search::items::explore_saving;
 use crate::settings::{CampaignControl, ItemSettings, Settings};
-use lookback_differential_items::ServicePair;
-use lookback_differential_items::results::CampaignResult;
 
 /// What has run the programs of the search, and runs them again while they are shrunk.
 struct Runners {

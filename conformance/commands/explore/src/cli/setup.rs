@@ -8,6 +8,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use lookback_command::CommandError;
+use lookback_differential_items::ServicePair;
+use lookback_differential_items::known::Matchers;
+use lookback_differential_items::message::EquivalentMessages;
 use lookback_launch::started::Monotonic;
 use lookback_traffic::program::Programs;
 
@@ -15,9 +18,6 @@ use super::ExploreCommand;
 use super::services::OpenedService;
 use crate::run::Explorer;
 use crate::settings::{CampaignControl, ItemSettings, Settings};
-use lookback_differential_items::ServicePair;
-use lookback_differential_items::known::Matchers;
-use lookback_differential_items::message::EquivalentMessages;
 
 /// The default number of concurrent item programs. Programs that share a movable clock run one at a time instead.
 const ITEM_JOBS: usize = 8;

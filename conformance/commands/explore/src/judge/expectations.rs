@@ -2,8 +2,8 @@
 //! model) that a service is known to have, so that only other causes fail a run. `cli` reads the file before the
 //! search, and gets from it the [`FailingCauses`], the filter that decides which differences fail.
 //!
-//! The file does not change how a run works. It supplies the inputs from which the programs are drawn, which are the
-//! seed and the avoided features, and it says which results are no news. Those inputs hold within one
+//! The file does not change how a run works. It supplies the inputs from which the programs are generated, which are
+//! the seed and the avoided features, and it says which results are no news. Those inputs hold within one
 //! [release](lookback_gate::release).
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,12 +13,12 @@ use lookback_command::CommandError;
 use lookback_findings::finding::Tier;
 use lookback_gate::causes::not_offered;
 use lookback_gate::release;
+use lookback_stored_files::expectations::FailingCauses;
 use serde::{Deserialize, Serialize};
 
 use super::exploration::Exploration;
 use super::recovery::RecoverySummary;
 use crate::settings::Support;
-use lookback_stored_files::expectations::FailingCauses;
 
 /// The format version that is written, and the newest that can be read.
 const VERSION: u32 = 2;
@@ -83,7 +83,8 @@ impl ExpectedCauses {
         self.seed.is_some() && release::is_other(self.release.as_deref())
     }
 
-    /// The features that a run of `seed` has to avoid, in order to draw the programs that the file was written from.
+    /// The features that a run of `seed` has to avoid, in order to generate the programs that the file was written
+    /// from.
     pub fn avoided_features(&self, seed: u64) -> BTreeMap<String, Support> {
         if self.is_outdated() || self.seed != Some(seed) {
             return BTreeMap::new();
@@ -138,7 +139,7 @@ impl ExpectedCauses {
             ..self.clone()
         };
         if self.is_outdated() || self.seed != updated.seed {
-            // These describe programs that will not be drawn again.
+            // These describe programs that will not be generated again.
             updated.avoided.clear();
             updated.passed_steps.clear();
         }

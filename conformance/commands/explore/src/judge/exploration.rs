@@ -18,6 +18,8 @@
 use std::path::Path;
 
 use lookback_command::{CommandError, EXIT_ERROR, counted};
+use lookback_differential_items::known::Matchers;
+use lookback_differential_items::results::{ItemReport, VERSION};
 use lookback_gate::baseline::Comparison;
 use lookback_gate::evidence::{Coverage, Evidence};
 use lookback_gate::outcome::FAILED;
@@ -27,8 +29,6 @@ use serde::{Deserialize, Serialize};
 
 use super::recovery::RecoverySummary;
 use super::services::ServiceComparison;
-use lookback_differential_items::known::Matchers;
-use lookback_differential_items::results::{ItemReport, VERSION};
 
 /// The exit status of a run that has passed.
 const PASSED: u8 = 0;

@@ -12,10 +12,10 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use lookback_findings::finding::Tier;
+use lookback_stored_files::expectations::FailingCauses;
 
 use super::recovery::{FailureGroup, RecoverySummary};
 use crate::run::{TargetFactory, lock};
-use lookback_stored_files::expectations::FailingCauses;
 
 /// Collects the responses that the SDK cannot parse: for each operation, the first error. Clones share one collection.
 #[derive(Clone, Debug, Default)]

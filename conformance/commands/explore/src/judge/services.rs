@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use lookback_findings::finding::Tier;
 use lookback_gate::evidence::Evidence;
-use lookback_reporting::story::Event;
+use lookback_reporting::failure_report::Event;
 use serde::{Deserialize, Serialize};
 
 /// One of the two services, by the option that names it.

@@ -14,11 +14,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 use lookback_command::counted;
-
-use super::{ItemReport, truncate};
 use lookback_differential_items::difference::ItemCause;
 use lookback_differential_items::known::{EvidenceClass, KnownCauses, Matchers};
 use lookback_differential_items::results::DifferingExample;
+
+use super::{ItemReport, truncate};
 
 /// How many targets must agree. If fewer targets than this are compared, all of them must agree.
 pub(crate) const SIDES: usize = 3;

@@ -10,11 +10,10 @@ use std::path::Path;
 
 use jiff::Timestamp;
 use lookback_case_format::corpus::Source;
-use lookback_command::CommandError;
-use lookback_command::replace_section;
+use lookback_command::{CommandError, replace_section};
+use lookback_differential_items::known::{KnownCauses, Matchers, Measurement};
 
 use super::{ItemReport, agreement, table};
-use lookback_differential_items::known::{KnownCauses, Matchers, Measurement};
 
 /// The known differences of a target, and their compiled patterns. Both are empty if there is no target, or it has no
 /// file.

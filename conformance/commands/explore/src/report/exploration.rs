@@ -3,8 +3,8 @@
 //!
 //! Each cause, the symptom by which failures are grouped, is one JUnit entry.
 
-use crate::report::stories::story_of_cause;
 use lookback_command::columns;
+use lookback_differential_items::known::KnownCauses;
 use lookback_gate::causes::{Gate, not_offered};
 use lookback_gate::outcome::{FAILED, NOT_JUDGED};
 use lookback_reporting::junit::Status;
@@ -14,8 +14,8 @@ use serde::Serialize;
 use super::truncate;
 use crate::judge::exploration::Exploration;
 use crate::judge::recovery::RecoverySummary;
+use crate::report::failure_reports::report_of_cause;
 use crate::settings::MODEL;
-use lookback_differential_items::known::KnownCauses;
 
 impl Exploration {
     /// Adds each cause, and each reason why something was not compared, to `gate`, which collects the entries of the
@@ -57,7 +57,7 @@ impl Exploration {
         let columns_max = None;
         for report in &self.items.causes {
             let cause = report.cause.to_string();
-            let example = story_of_cause(report).text(columns_max) + &self.items.command;
+            let example = report_of_cause(report).text(columns_max) + &self.items.command;
             gate.add("items", &cause, self.status(report.is_new()), &example);
         }
     }

@@ -6,9 +6,9 @@ use lookback_command::counted;
 use lookback_findings::finding::Tier;
 use lookback_gate::causes::Gate;
 use lookback_gate::outcome::FAILED;
+use lookback_reporting::failure_report::{self, FailureReport, Severity};
 use lookback_reporting::junit::Status;
 use lookback_reporting::lines::Lines;
-use lookback_reporting::story::{self, Severity, Story};
 use maud::html;
 
 use crate::judge::services::{ServiceComparison, ServiceDifference, Wrong};
@@ -55,37 +55,37 @@ impl ServiceComparison {
         }
     }
 
-    fn story(&self, label: &str, difference: &ServiceDifference) -> Story {
+    fn failure_report(&self, label: &str, difference: &ServiceDifference) -> FailureReport {
         let severity = match difference.tier {
             Tier::Data => Severity::WrongItems,
             _ => Severity::default(),
         };
         let title = format!("{label}  {}: {}", self.culprit(difference), difference.headline);
-        let mut story = Story::new(severity, title);
-        story.events.clone_from(&difference.events);
-        if story.events.is_empty() {
-            story.fact("step", &difference.step);
+        let mut failure_report = FailureReport::new(severity, title);
+        failure_report.events.clone_from(&difference.events);
+        if failure_report.events.is_empty() {
+            failure_report.fact("step", &difference.step);
         }
-        // A story wants the wrong result last.
+        // A failure report wants the wrong result last.
         let mut results = [("endpoint", difference.endpoint.as_str()), ("against", difference.against.as_str())];
         if difference.wrong == Wrong::Endpoint {
             results.reverse();
         }
-        story.sides(&difference.expected, &results);
-        story.fact("decided", &format!("by {}", difference.decision));
-        story.fact("rule", difference.rule.as_deref().unwrap_or_default());
-        story.fact("evidence", &difference.evidence);
+        failure_report.sides(&difference.expected, &results);
+        failure_report.fact("decided", &format!("by {}", difference.decision));
+        failure_report.fact("rule", difference.rule.as_deref().unwrap_or_default());
+        failure_report.fact("evidence", &difference.evidence);
         for (label, command) in [("test", &difference.test), ("repeat", &difference.repeat)] {
             if let Some(command) = command {
-                story.command(label, command);
+                failure_report.command(label, command);
             }
         }
-        story
+        failure_report
     }
 
-    fn stories(&self) -> Vec<Story> {
-        let proven = self.differences.iter().map(|it| self.story("DIFFERS", it));
-        let unproven = self.unproven.iter().map(|it| self.story("UNPROVEN", it));
+    fn failure_reports(&self) -> Vec<FailureReport> {
+        let proven = self.differences.iter().map(|it| self.failure_report("DIFFERS", it));
+        let unproven = self.unproven.iter().map(|it| self.failure_report("UNPROVEN", it));
         proven.chain(unproven).collect()
     }
 
@@ -116,13 +116,13 @@ impl ServiceComparison {
 
     /// All but the last lines, which follow the shrinking.
     pub(crate) fn opening(&self, columns: Option<usize>, is_verbose: bool) -> String {
-        let stories = self.stories();
+        let failure_reports = self.failure_reports();
         let (told, listed_max) = if is_verbose {
-            let told = stories.iter().map(|it| it.text(columns) + "\n");
+            let told = failure_reports.iter().map(|it| it.text(columns) + "\n");
             (told.collect(), usize::MAX)
         } else {
             let advice = "--verbose shows all";
-            let told = story::listing(&stories, advice, |it| it.text(columns));
+            let told = failure_report::listing(&failure_reports, advice, |it| it.text(columns));
             (told, LISTED_MAX)
         };
         let remarks = self.remarks(columns, listed_max);
@@ -149,10 +149,10 @@ impl ServiceComparison {
                 section.against {
                     h1 class=(class) { (self.conclusion()) }
                     pre tabindex="0" { code { (self.header(None)) } }
-                    @for story in self.stories() {
+                    @for failure_report in self.failure_reports() {
                         article {
-                            h3 { (story.title) }
-                            pre tabindex="0" { code { (story.body(None)) } }
+                            h3 { (failure_report.title) }
+                            pre tabindex="0" { code { (failure_report.body(None)) } }
                         }
                     }
                 }
@@ -175,7 +175,7 @@ impl ServiceComparison {
                     Wrong::Both => "both",
                 };
                 let name = format!("wrong on {wrong}: {}", difference.cause);
-                let details = self.story("", difference).body(None) + command;
+                let details = self.failure_report("", difference).body(None) + command;
                 gate.add(SUITE, &name, status, &details);
             }
         }

@@ -7,7 +7,6 @@
 use std::fmt::Write as _;
 
 use lookback_command::counted;
-
 use lookback_differential_items::known::{Classification, EvidenceClass, KnownCauses};
 
 /// The markers around the generated section of a Markdown file.

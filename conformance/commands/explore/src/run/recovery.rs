@@ -4,9 +4,9 @@
 //! [`Explorer::execute`] takes generated programs, and returns an [`Execution`] for each. [`Explorer::run_cases`] takes
 //! finished cases. Both hand them to the [`Engine`].
 //!
-//! A generated program has two forms: [`Drawn`] is what the generator returns, and the *case*, a [`Program`], is the
-//! same converted for the runner. A *fault* is a failure that a program injects on purpose, such as a restart of the
-//! service.
+//! A generated program has two forms: [`GeneratedProgram`] is what the generator returns, and the *case*, a
+//! [`Program`], is the same converted for the runner. A *fault* is a failure that a program injects on purpose, such as
+//! a restart of the service.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use lookback_client::Identities;
 use lookback_command::CommandError;
 use lookback_engine::{Engine, Explanation, FirstRun, RerunPolicy};
 use lookback_findings::finding::{Finding, Findings};
-use lookback_findings::verdict::trail::RunEnding;
+use lookback_findings::verdict::check_log::RunEnding;
 use lookback_findings::words;
 use lookback_in_process::model::Model;
 use lookback_machine::Feature;
@@ -27,7 +27,7 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use super::{Explorer, joined};
-use crate::draw::{Drawn, ONLY_POSITION, Planned, Redraw};
+use crate::generate::{GeneratedProgram, ONLY_POSITION, Planned, Regenerate};
 
 /// Stands for the last step of any program. It is one less than the maximum because `Script::ending_at` adds 1 to it.
 const LAST_POSSIBLE_STEP: usize = usize::MAX - 1;
@@ -46,18 +46,18 @@ pub(crate) enum Abort {
 
 /// A generated program with the result of running it.
 pub(crate) struct Execution {
-    pub program: Drawn,
+    pub program: GeneratedProgram,
     /// Set if the program is a *probe*: a short program that tests whether the service offers this feature.
     pub probed: Option<Feature>,
     /// The program in the form that the case runner executed.
     pub case: Program,
     pub run: CaseResult,
     /// If it has failed: the programs that have run on its process before it, or at the same time.
-    pub company: Vec<Arc<Program>>,
+    pub other_programs: Vec<Arc<Program>>,
     /// If the program has faults and has failed: the result of the same program without them.
     pub without_faults: Option<CaseResult>,
     /// Generates the program again, which takes less memory than keeping it.
-    pub redraw: Redraw,
+    pub regenerate: Regenerate,
     /// Whether the search ran out of time before the program finished.
     pub is_cut_off: bool,
     /// If set, its findings and recoveries are reported, but it is left out of the counts of programs and steps, and an
@@ -139,7 +139,7 @@ impl Explorer {
         if script.program.faults().next().is_none() {
             return Ok(());
         }
-        let faultless = Drawn::from(script.without_faults().ending_at(last_step));
+        let faultless = GeneratedProgram::from(script.without_faults().ending_at(last_step));
         execution.without_faults = self.run_once(faultless.runnable(ONLY_POSITION)).await?;
         Ok(())
     }
@@ -203,7 +203,7 @@ impl Explorer {
         let is_late = until.is_some_and(|deadline| Instant::now() >= deadline);
         let mut results = BTreeMap::new();
         for run in runs {
-            let is_cut_off = is_late && run.result.trail.ending == Some(RunEnding::Indeterminate);
+            let is_cut_off = is_late && run.result.check_log.ending == Some(RunEnding::Indeterminate);
             results.insert(run.result.id.clone(), Finished { run, is_cut_off });
         }
         Ok(results)
@@ -216,10 +216,10 @@ impl Execution {
         Self {
             program: planned.program,
             probed: planned.probed,
-            redraw: planned.redraw,
+            regenerate: planned.regenerate,
             case,
             run: finished.run.result,
-            company: finished.run.company,
+            other_programs: finished.run.other_programs,
             without_faults: None,
             is_cut_off: finished.is_cut_off,
             is_uncounted: finished.is_cut_off,
@@ -249,7 +249,7 @@ impl Execution {
 
     /// Whether the program has got past this step of its case.
     pub fn has_passed(&self, step: usize) -> bool {
-        self.run.trail.has_passed(&format!("steps/{step}"))
+        self.run.check_log.has_passed(&format!("steps/{step}"))
     }
 }
 

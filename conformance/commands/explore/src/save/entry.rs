@@ -51,7 +51,7 @@ pub(crate) struct FailingProgram {
 pub(crate) enum Content {
     /// A program of the state machine. `why` says how it was found.
     Script { script: Arc<Script>, why: String },
-    /// The entry's own `program`, which has been edited since it was drawn.
+    /// The entry's own `program`, which has been edited since it was generated.
     Program { why: String },
     /// A case that is JSON already, and is saved unchanged: a replayed file, the output of the shrinker, or a case for
     /// an item program.

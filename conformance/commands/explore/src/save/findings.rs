@@ -8,6 +8,7 @@
 
 use lookback_case_format::case::found::Found;
 use lookback_case_format::program::Program;
+use lookback_differential_items::ServicePair;
 use lookback_findings::finding::{Finding, Findings, Got, StepId, Wanted};
 use lookback_machine::Script;
 use lookback_reproduce::{TEST_RUNS_MIN, TrackedFailure, with_check};
@@ -17,7 +18,6 @@ use super::{Drafts, FailingProgram};
 use crate::judge::recovery::{FailureGroup, RecoverySummary};
 use crate::shrink::assertion::{Gaps, case_of, failing_case};
 use crate::shrink::{ShrunkItemProgram, case_file};
-use lookback_differential_items::ServicePair;
 
 /// The id of a recovery program that is about to be saved.
 const ID: &str = "recovery/found";
@@ -32,7 +32,7 @@ impl FailingProgram {
         let found = Found::new(finding.cause.clone(), finding.tier);
         let script = finding.shortest()?.script;
         let mut program = program_citing(&script, &finding.clause)?;
-        program.circumstances.company.clone_from(&finding.company);
+        program.circumstances.other_programs.clone_from(&finding.other_programs);
         let entry = Self {
             name: finding.file_name(),
             title: title.clone(),
@@ -127,7 +127,7 @@ impl Drafts {
         let difference = &unshrunk.difference;
         // A *doubt* is a reason, from `corpus/api/fields.txt`, why a correct service may differ from the model in this
         // way.
-        let has_evidence = difference.cause.doubt(&difference.request).is_none();
+        let has_evidence = difference.cause.tolerance(&difference.request).is_none();
         if !has_evidence || self.has_case_for(&difference.cause.to_string()) {
             return;
         }

@@ -16,13 +16,13 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use futures::StreamExt as _;
 use lookback_case_format::corpus::Source;
 use lookback_command::CommandError;
+use lookback_differential_items::ServicePair;
 use lookback_findings::finding::RecoveryPath;
 
 use super::{Drafts, FailingProgram, SaveEvent, SaveOptions, ShrinkProgress, clauses, origin};
 use crate::judge::exploration::Exploration;
 use crate::run::{Explorer, core_count};
 use crate::settings::ItemSettings;
-use lookback_differential_items::ServicePair;
 use selection::{SaveQueue, UnshrunkFinding};
 use shrinking::{FindingShrinker, Shrinking};
 use writing::CaseWriter;

@@ -3,7 +3,7 @@
 
 use lookback_command::CommandError;
 
-use crate::draw::Planned;
+use crate::generate::Planned;
 use crate::judge::recovery::RecoverySummary;
 use crate::run::Explorer;
 use crate::run::recovery::Execution;

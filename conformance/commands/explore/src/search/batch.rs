@@ -12,7 +12,7 @@ use lookback_machine::Feature;
 use tokio::time::Instant;
 
 use crate::baseline::Builds;
-use crate::draw::{Numbered, Planned};
+use crate::generate::{Numbered, Planned};
 use crate::run::Explorer;
 use crate::run::recovery::{Abort, Execution};
 

@@ -10,17 +10,17 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use futures::StreamExt as _;
 use lookback_command::Shard;
+use lookback_differential_items::ServicePair;
+use lookback_differential_items::difference::DifferenceKind;
+use lookback_differential_items::execute::ProgramResult;
+use lookback_differential_items::results::CampaignResult;
+use lookback_differential_items::side::WAIT_MAX;
 
 use super::confirm::items::Examiner;
 use crate::run::joined;
 use crate::save::Drafts;
 use crate::settings::{CampaignControl, ItemSettings};
 use crate::shrink::ShrunkItemProgram;
-use lookback_differential_items::ServicePair;
-use lookback_differential_items::difference::DifferenceKind;
-use lookback_differential_items::execute::ProgramResult;
-use lookback_differential_items::results::CampaignResult;
-use lookback_differential_items::side::WAIT_MAX;
 
 /// Runs programs until enough calls are compared, the target stays unreachable, or `control` ends the run. Unless
 /// [`ItemSettings::keeps_going`] is set, a difference that is not already known also ends it.

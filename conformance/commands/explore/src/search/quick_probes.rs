@@ -18,8 +18,8 @@ use lookback_machine::{Feature, QUICK_PROBE_S};
 use lookback_runner::run::Verdict;
 
 use super::recovery::Search;
-use crate::draw::Planned;
-use crate::draw::schedule::Schedule;
+use crate::generate::Planned;
+use crate::generate::schedule::Schedule;
 use crate::run::recovery::{Abort, Execution};
 use crate::settings::Support;
 

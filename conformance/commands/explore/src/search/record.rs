@@ -76,7 +76,7 @@ impl Explorer {
         if let Some(feature) = execution.broken_feature() {
             summary.broken_features.insert(feature.to_owned());
         }
-        for why in &execution.run.trail.fields_not_compared {
+        for why in &execution.run.check_log.fields_not_compared {
             *summary.fields_not_compared.entry(*why).or_default() += 1;
         }
         summary.reached.extend(execution.reached_goals());

@@ -16,9 +16,9 @@ use tokio::time::Instant;
 
 use super::batch::FinishedBatch;
 use crate::baseline::Builds;
-use crate::draw::Numbered;
-use crate::draw::queue::Queue;
-use crate::draw::schedule::Schedule;
+use crate::generate::Numbered;
+use crate::generate::queue::Queue;
+use crate::generate::schedule::Schedule;
 use crate::judge::recovery::{ProbeEndings, RecoverySummary, goals};
 use crate::run::Explorer;
 use crate::run::recovery::{Abort, Execution};

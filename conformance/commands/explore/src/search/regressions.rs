@@ -16,9 +16,8 @@ use std::sync::Arc;
 use lookback_case_format::case::{Case, load};
 use lookback_command::CommandError;
 use lookback_findings::finding::{Findings, Tier};
-use lookback_findings::story;
 use lookback_findings::verdict::SeenLoss;
-use lookback_findings::words;
+use lookback_findings::{failure_report, words};
 use lookback_gate::folder::Contents;
 use lookback_judge::stored::outline::by_step;
 use lookback_reproduce::replay::{ReplayOutcome, Replayed};
@@ -154,7 +153,7 @@ impl Recurrence {
             },
             Self::Different | Self::Unrelated => {
                 // The saved title describes a failure that did not occur.
-                entry.heading = findings.first().map(story::title);
+                entry.heading = findings.first().map(failure_report::title);
                 findings.first().cloned()
             }
         };

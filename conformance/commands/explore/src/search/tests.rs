@@ -1,4 +1,4 @@
-//! Tests of the search that need a program which no generator draws.
+//! Tests of the search that need a program which no generator generates.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use lookback_in_process::model::Model;
 use lookback_machine::{Feature, Script};
 use serde_json::json;
 
-use crate::draw::Planned;
+use crate::generate::Planned;
 use crate::judge::recovery::RecoverySummary;
 use crate::run::Explorer;
 use crate::settings::Settings;
@@ -26,7 +26,7 @@ fn script_with_wrong_expectation() -> Script {
 }
 
 /// If the reference model fails a program too, the defect is Lookback's, so the user is asked to report it. Only a
-/// defect of the generator draws such a program, so this cannot be tested through the command line.
+/// defect of the generator generates such a program, so this cannot be tested through the command line.
 #[tokio::test]
 async fn a_program_that_the_model_fails_too_is_no_finding_and_asks_for_a_report() {
     let settings = Settings { seed: 4711, ..Settings::default() };

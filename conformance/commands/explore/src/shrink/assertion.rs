@@ -14,8 +14,12 @@ use std::sync::Arc;
 use lookback_case_format::case::found::{FOUND, Found};
 use lookback_case_format::case::{Case, load};
 use lookback_case_format::knowledge;
-use lookback_client::Access;
-use lookback_client::Operation;
+use lookback_client::{Access, Operation};
+use lookback_differential_items::difference::{DifferenceKind, ItemCause, body};
+use lookback_differential_items::execute::DifferingStep;
+use lookback_differential_items::side::{CallOutcome, Side, operation_of};
+use lookback_differential_items::steps::{creation, is_write, read_backs};
+use lookback_differential_items::{ServicePair, time_of_day_s};
 use lookback_findings::finding::{Findings, Tier};
 use lookback_findings::json::Json as _;
 use lookback_in_process::model::Model;
@@ -28,11 +32,6 @@ use super::ShrunkItemProgram;
 use super::case_file::{call_step, with_case_prefix};
 use super::parallel_scan::ParallelScan;
 use super::pattern::{Response, expectation, is_about_item_list};
-use lookback_differential_items::difference::{DifferenceKind, ItemCause, body};
-use lookback_differential_items::execute::DifferingStep;
-use lookback_differential_items::side::{CallOutcome, Side, operation_of};
-use lookback_differential_items::steps::{creation, is_write, read_backs};
-use lookback_differential_items::{ServicePair, time_of_day_s};
 
 /// How long an eventually consistent read may lag, in seconds.
 const LAG_S: u32 = 5;
@@ -47,11 +46,11 @@ pub(crate) enum Gaps {
 }
 
 /// The text of a case that passes on the model and fails on the target. `None` if running the case does not give those
-/// two results, or if there is a *doubt*: a known reason why a service may differ from the model in this way. `command`
-/// is cited as the case's source.
+/// two results, or if there is a *tolerance*: a known reason why a service may differ from the model in this way.
+/// `command` is cited as the case's source.
 pub async fn asserting_case(pair: &ServicePair, shrunk: &ShrunkItemProgram, command: &str) -> Option<String> {
     let difference = &shrunk.difference;
-    if difference.cause.doubt(&difference.request).is_some() {
+    if difference.cause.tolerance(&difference.request).is_some() {
         return None;
     }
     let (case, _failure) = failing_case(pair, shrunk, command, Gaps::Kept).await?;
@@ -59,7 +58,7 @@ pub async fn asserting_case(pair: &ServicePair, shrunk: &ShrunkItemProgram, comm
 }
 
 /// A case that passes on the model and fails on the target, with that failure. Unlike [`asserting_case`], this does not
-/// ask whether a doubt excuses the difference.
+/// ask whether a tolerance excuses the difference.
 pub(crate) async fn failing_case(
     pair: &ServicePair,
     shrunk: &ShrunkItemProgram,

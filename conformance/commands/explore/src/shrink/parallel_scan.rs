@@ -6,11 +6,10 @@
 //! of that Scan.
 
 use lookback_client::Operation;
+use lookback_differential_items::pages::SEGMENTS_MAX;
 use lookback_findings::json::Json as _;
 use lookback_traffic::program::{Body, ProgramStep, Reading};
 use serde_json::{Value, json};
-
-use lookback_differential_items::pages::SEGMENTS_MAX;
 
 /// A step of an item program that reads all pages of all segments.
 pub(super) struct ParallelScan {

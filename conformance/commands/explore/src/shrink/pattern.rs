@@ -16,12 +16,12 @@
 //! request whose response has differed.
 
 use lookback_client::Operation;
+use lookback_differential_items::difference::{DifferenceKind, ItemCause};
+use lookback_differential_items::normalise::{INDEX_ORDER, index_sort_key};
 use lookback_findings::json::{Json as _, elements};
 use serde_json::{Value, json};
 
 use super::ShrunkItemProgram;
-use lookback_differential_items::difference::{DifferenceKind, ItemCause};
-use lookback_differential_items::normalise::{INDEX_ORDER, index_sort_key};
 
 /// The reference model's response to a request.
 pub(super) struct Response<'a> {

@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::walk::Problem;
-use super::{CallStep, Case, Expectation, Quantity, Raw, TableSpec};
-use super::{generated, names, operations};
+use super::{CallStep, Case, Expectation, Quantity, Raw, TableSpec, generated, names, operations};
 use crate::bind::compute;
 use crate::pattern;
 use crate::program::{Action, Call, Each, Program};

@@ -43,8 +43,9 @@ pub struct PutStep {
 }
 
 /// How an object is compressed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, strum::IntoStaticStr)]
 #[serde(rename_all = "UPPERCASE")]
+#[strum(serialize_all = "SCREAMING_SNAKE_CASE")]
 pub enum Compress {
     /// Gzip.
     Gzip,
@@ -55,10 +56,7 @@ pub enum Compress {
 impl Compress {
     /// Its name in a case, and as an InputCompressionType.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Gzip => "GZIP",
-            Self::Zstd => "ZSTD",
-        }
+        self.into()
     }
 }
 

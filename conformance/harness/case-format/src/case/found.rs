@@ -8,10 +8,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::Case;
-use super::load;
 use super::schema::add_field;
 use super::walk::Problem;
+use super::{Case, load};
 use crate::program::Circumstances;
 
 pub const FOUND: &str = "found";
@@ -69,7 +68,7 @@ impl Found {
     pub fn keep(&mut self, circumstances: &Circumstances) {
         self.time_of_day_s = circumstances.time_of_day_s;
         self.beside.clear();
-        for other in &circumstances.company {
+        for other in &circumstances.other_programs {
             let mut found = Self::new(String::new(), self.tier);
             found.causes.clear();
             found.time_of_day_s = other.circumstances.time_of_day_s;
@@ -82,16 +81,16 @@ impl Found {
 
     /// The circumstances of the case with this id.
     pub(super) fn circumstances(&self, id: &str) -> Result<Circumstances, Problem> {
-        let mut company = Vec::new();
+        let mut other_programs = Vec::new();
         for (position, file) in self.beside.iter().enumerate() {
             let other = load::of_file(&format!("{id} beside {position}"), file.clone());
             let other = other.map_err(|mut problem| {
                 problem.pointer = format!("/{FOUND}/beside/{position}{}", problem.pointer);
                 problem
             })?;
-            company.push(Arc::new(other.program().clone()));
+            other_programs.push(Arc::new(other.program().clone()));
         }
-        Ok(Circumstances { time_of_day_s: self.time_of_day_s, company, runs: self.runs })
+        Ok(Circumstances { time_of_day_s: self.time_of_day_s, other_programs, runs: self.runs })
     }
 }
 

@@ -105,8 +105,9 @@ fn empty_object() -> Value {
 }
 
 /// A caller in another account or region.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, strum::IntoStaticStr)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum OtherCaller {
     /// `${other_account}` in the run's region.
     OtherAccount,
@@ -117,10 +118,7 @@ pub enum OtherCaller {
 impl OtherCaller {
     /// Its name in a case.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::OtherAccount => "other_account",
-            Self::OtherRegion => "other_region",
-        }
+        self.into()
     }
 }
 

@@ -1,13 +1,14 @@
-//! Chooses the rule that a story or a test cites for a finding: the one that its assertion carries, that of the row of
-//! what differs, or none.
+//! Chooses the rule that a failure report or a test cites for a finding: the one that its assertion carries, that of
+//! the row of what differs, or none.
 //!
 //! Wrong items are no fault of one member. They break the rule of the recovery path that is blamed, of the option by
 //! which a read selects them, or of the write that has stored them. Which options and writes matter is known only once
 //! a case has been shrunk, since the failure then needs all that is left.
 
 use lookback_client::Operation;
-use lookback_findings::finding::{Blamed, Finding, Got, Insight, Mismatch, Place, RecoveryPath};
-use lookback_findings::finding::{Kind, StepKind, Tier, Wanted};
+use lookback_findings::finding::{
+    Blamed, Finding, Got, Insight, Kind, Mismatch, Place, RecoveryPath, StepKind, Tier, Wanted,
+};
 use lookback_protocol::error::ErrorCode;
 use serde_json::Value;
 

@@ -6,9 +6,9 @@
 //! | the service rejects a valid request | that of the request's most specific option, or else of the operation |
 //! | the service accepts an invalid request | that of the request's fault, or else of the member that it must lie in |
 //! | any other error is missing, or is replaced | that of the expected error |
-//! | the message of an error | a doubt, unless the row of the error has a record for it |
+//! | the message of an error | a tolerance, unless the row of the error has a record for it |
 //!
-//! The section `doubts` allows single pairs of outcomes before that. Nothing excuses a server error.
+//! The section `tolerances` allows single pairs of outcomes before that. Nothing excuses a server error.
 
 use lookback_client::Operation;
 use lookback_findings::json::Json;
@@ -18,9 +18,9 @@ use serde_json::Value;
 use super::RowRuling;
 use super::api::{is_about_items, is_number, path_in_response};
 use super::changes::reason_for_absence;
-use super::doubts::doubt_about_request;
 use super::request::{RequestFlaw, Survey};
 use super::table::{self, FieldClass, KnowledgeRow, Presence, Topic};
+use super::tolerances::tolerance_for_request;
 
 const WORDING: &str = "The wording of a message varies by region and release.";
 const APPROXIMATE: &str = "The value is approximate, or differs between accounts.";
@@ -96,10 +96,10 @@ pub fn ruling_of_member(operation: Operation, pointer: &str, deviation: MemberDe
     if let MemberDeviation::Missing { .. } = deviation
         && let Some(reason) = reason_for_absence(operation, &path)
     {
-        return RowRuling::Doubt(reason);
+        return RowRuling::Tolerance(reason);
     }
     let rule = RowRuling::Rule(row.clause);
-    let doubt = match (deviation, row.presence) {
+    let tolerance = match (deviation, row.presence) {
         (MemberDeviation::Value, _) if row.class == FieldClass::Statistic && is_number(operation, pointer) => {
             APPROXIMATE
         }
@@ -114,7 +114,7 @@ pub fn ruling_of_member(operation: Operation, pointer: &str, deviation: MemberDe
         (MemberDeviation::Extra { .. }, Presence::Optional | Presence::Required) => MAY_BE_ADDED,
         _ => return rule,
     };
-    RowRuling::Doubt(row.doubt.unwrap_or(doubt))
+    RowRuling::Tolerance(row.tolerance.unwrap_or(tolerance))
 }
 
 /// The ruling on a number that has the right value, and is written in another way.
@@ -125,7 +125,7 @@ pub fn ruling_of_spelling() -> Option<RowRuling> {
 /// The ruling on another message for the same error.
 pub fn ruling_of_message(operation: Operation, error: &str) -> RowRuling {
     let record = table::row_of_error(operation, error).and_then(|it| it.message_record);
-    record.map_or(RowRuling::Doubt(WORDING), RowRuling::Rule)
+    record.map_or(RowRuling::Tolerance(WORDING), RowRuling::Rule)
 }
 
 /// The rule by which a valid request without options succeeds.
@@ -143,13 +143,13 @@ pub fn ruling_of_outcomes(
     let survey = Survey::of(call.operation, call.request);
     // What is certainly invalid has to be rejected, whatever else the request has.
     let is_certainly_wrong = is_wrongly_valid(expected, found) && survey.fault(call.operation, call.request).is_some();
-    match doubt_about_request(call, &survey, expected, found) {
-        Some(reason) if !is_certainly_wrong => Some(RowRuling::Doubt(reason)),
+    match tolerance_for_request(call, &survey, expected, found) {
+        Some(reason) if !is_certainly_wrong => Some(RowRuling::Tolerance(reason)),
         _ => ruling_of_rows(call, expected, found),
     }
 }
 
-/// Like [`ruling_of_outcomes`], without the section `doubts`.
+/// Like [`ruling_of_outcomes`], without the section `tolerances`.
 pub(super) fn ruling_of_rows(
     call: DifferingRequest<'_>,
     expected: AnswerKind<'_>,
@@ -181,8 +181,8 @@ pub fn is_wrongly_valid(expected: AnswerKind<'_>, found: AnswerKind<'_>) -> bool
 /// The ruling on an outcome in place of an error, for a request that has nothing unusual.
 pub fn ruling_of_error(operation: Operation, error: &str, found: AnswerKind<'_>) -> Option<RowRuling> {
     let row = table::row_of_error(operation, error)?;
-    let doubt = row.doubt.filter(|_| found.is_among(&row.alternatives));
-    Some(doubt.map_or(RowRuling::Rule(row.clause), RowRuling::Doubt))
+    let tolerance = row.tolerance.filter(|_| found.is_among(&row.alternatives));
+    Some(tolerance.map_or(RowRuling::Rule(row.clause), RowRuling::Tolerance))
 }
 
 /// The rule of a member of a request, which a service must neither ignore nor reject.

@@ -12,7 +12,7 @@ use super::api::joined;
 
 const TEXT: &str = include_str!("../../../../../corpus/api/fields.txt");
 
-/// Stands for every operation in the heading of a section of errors or doubts.
+/// Stands for every operation in the heading of a section of errors or tolerances.
 pub(super) const COMMON: &str = "common";
 
 #[allow(clippy::expect_used, reason = "the text is embedded, and a test reads it")]
@@ -22,7 +22,7 @@ pub static TABLE: LazyLock<KnowledgeTable> =
 #[derive(Debug, Default)]
 pub struct KnowledgeTable {
     pub sections: Vec<Section>,
-    pub doubts: Vec<Doubt>,
+    pub tolerances: Vec<Tolerance>,
     pub changes: Vec<Change>,
     /// Each structure with those of its members that share the row of the member that holds it.
     #[cfg_attr(not(test), allow(dead_code, reason = "only completeness needs it"))]
@@ -42,7 +42,7 @@ pub enum Topic {
     Restored,
     Faults,
     Parts,
-    Doubts,
+    Tolerances,
     Changes,
 }
 
@@ -98,7 +98,7 @@ pub struct KnowledgeRow {
     /// the model has none.
     pub alternatives: Vec<&'static str>,
     /// Why the row allows more than one outcome.
-    pub doubt: Option<&'static str>,
+    pub tolerance: Option<&'static str>,
     /// The record that has the message of an error, if that never varies.
     pub message_record: Option<&'static str>,
 }
@@ -124,7 +124,7 @@ pub struct Root {
 /// The outcomes that are allowed in place of the model's, for some requests. An outcome is `accepted`, `rejected`, the
 /// name of an error, or `any`.
 #[derive(Debug)]
-pub struct Doubt {
+pub struct Tolerance {
     pub operations: Vec<&'static str>,
     pub model_outcomes: Vec<&'static str>,
     pub service_outcomes: Vec<&'static str>,
@@ -151,16 +151,16 @@ pub enum State {
     Absent,
 }
 
-/// The words of a row, and the doubt that follows them after a `#`.
+/// The words of a row, and the tolerance that follows them after a `#`.
 struct Line {
     words: Vec<&'static str>,
-    doubt: Option<&'static str>,
+    tolerance: Option<&'static str>,
 }
 
 impl Line {
     fn of(text: &'static str) -> Self {
         let mut parts = text.splitn(2, " # ");
-        Self { words: parts.next().unwrap_or(text).split_whitespace().collect(), doubt: parts.next() }
+        Self { words: parts.next().unwrap_or(text).split_whitespace().collect(), tolerance: parts.next() }
     }
 }
 
@@ -172,7 +172,7 @@ impl KnowledgeRow {
 
     fn parse(topic: Topic, line: &Line) -> Option<Self> {
         let (words, alternatives) = match &*line.words {
-            [words @ .., "or", others] if line.doubt.is_some() => (words, others.split('|').collect()),
+            [words @ .., "or", others] if line.tolerance.is_some() => (words, others.split('|').collect()),
             words => (words, Vec::new()),
         };
         let mut row = Self {
@@ -181,7 +181,7 @@ impl KnowledgeRow {
             presence: Presence::Optional,
             clause: "",
             alternatives,
-            doubt: line.doubt,
+            tolerance: line.tolerance,
             message_record: None,
         };
         let is_of_response = matches!(topic, Topic::Recovery | Topic::Response);
@@ -229,7 +229,7 @@ impl Section {
             "restored" => Topic::Restored,
             "faults" => Topic::Faults,
             "parts" => Topic::Parts,
-            "doubts" => Topic::Doubts,
+            "tolerances" => Topic::Tolerances,
             "changes" => Topic::Changes,
             _ => return None,
         };
@@ -241,7 +241,7 @@ impl Section {
     }
 }
 
-impl Doubt {
+impl Tolerance {
     fn parse(section: &Section, line: &Line) -> Option<Self> {
         let [of_model, of_service, conditions] = *line.words else {
             return None;
@@ -251,7 +251,7 @@ impl Doubt {
             model_outcomes: of_model.split('|').collect(),
             service_outcomes: of_service.split('|').collect(),
             conditions: conditions.split('+').collect(),
-            reason: line.doubt?,
+            reason: line.tolerance?,
         })
     }
 }
@@ -261,7 +261,12 @@ impl Change {
         let (&[root], &[member, states]) = (&*section.roots, &*line.words) else {
             return None;
         };
-        Some(Self { root, member, states: states.split('|').map(named).collect::<Option<_>>()?, reason: line.doubt? })
+        Some(Self {
+            root,
+            member,
+            states: states.split('|').map(named).collect::<Option<_>>()?,
+            reason: line.tolerance?,
+        })
     }
 }
 
@@ -286,7 +291,7 @@ impl KnowledgeTable {
         let section = self.sections.last_mut()?;
         let line = Line::of(line);
         match section.topic {
-            Topic::Doubts => self.doubts.push(Doubt::parse(section, &line)?),
+            Topic::Tolerances => self.tolerances.push(Tolerance::parse(section, &line)?),
             Topic::Changes => self.changes.push(Change::parse(section, &line)?),
             Topic::Parts => {
                 let (structure, members) = line.words.split_first()?;

@@ -7,7 +7,7 @@
 //! | breaks a rule that is documented, or that two sources have seen | firm | always |
 //! | breaks a rule that is inferred, ambiguous or from a single source | weak | a strict run, or one whose expectations record something else |
 //! | is only a member that the API does not have | weak | the same |
-//! | is among the outcomes that a doubt allows | allowed | a strict run |
+//! | is among the outcomes that a tolerance allows | allowed | a strict run |
 
 use lookback_findings::finding::{Finding, StepKind, Tier, Wanted};
 use serde::{Deserialize, Serialize};
@@ -71,7 +71,7 @@ impl RowRuling {
             Self::Rule(id) if clause(id).is_some_and(|it| it.strength.is_weak()) => Weight::Weak,
             Self::Rule(_) => Weight::Firm,
             Self::UnknownMember => Weight::Weak,
-            Self::Doubt(_) => Weight::Allowed,
+            Self::Tolerance(_) => Weight::Allowed,
         }
     }
 
@@ -81,7 +81,7 @@ impl RowRuling {
             Self::Rule(_) if self.weight().is_firm() => None,
             Self::Rule(_) => Some(WEAK_RULE),
             Self::UnknownMember => Some(UNKNOWN_MEMBER),
-            Self::Doubt(reason) => Some(reason),
+            Self::Tolerance(reason) => Some(reason),
         }
     }
 }

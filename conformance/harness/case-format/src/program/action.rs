@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
 
-use lookback_client::Operation;
+use lookback_client::{Access, Operation};
 use lookback_findings::finding::StepKind;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -15,7 +15,6 @@ use crate::case::{
     CallStep, Expectation, ExportStep, ItemsStep, LetStep, ObjectStep, ObjectsStep, PagesStep, PutStep, Quantity,
     TableStep, WaitStep,
 };
-use lookback_client::Access;
 
 /// One step. A verb that needs nothing more keeps the type of its file.
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]

@@ -13,7 +13,7 @@ pub struct Circumstances {
     /// When the program begins on a movable clock, in seconds after midnight (UTC).
     pub time_of_day_s: Option<u32>,
     /// Other programs that run on the same process: before it, or at the same time if programs share a process.
-    pub company: Vec<Arc<Program>>,
+    pub other_programs: Vec<Arc<Program>>,
     /// How often it has to pass, if its failure depends on chance.
     pub runs: Option<u16>,
 }

@@ -1,18 +1,18 @@
 //! The kinds of program, which some rules of the runner and of the reports tell apart.
 
-/// How the ids begin of the programs that `check` draws for the promises. The catalogue has none of them.
+/// How the ids begin of the programs that `check` generates for the promises. The catalogue has none of them.
 pub const GENERATED: &str = "generated/";
 
 /// What a program is for. It follows from the id of its case, so a case has the same kind whenever it is loaded.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum ProgramKind {
-    /// Any program outside the catalogue's `data-*` groups: a case that tests one clause, a user's case, or a drawn
+    /// Any program outside the catalogue's `data-*` groups: a case that tests one clause, a user's case, or a generated
     /// program.
     #[default]
     Plain,
     /// Takes data through a recovery path.
     Data,
-    /// A data case with fixed, literal items. Its file names them in the field `story`.
+    /// A data case with fixed, literal items. Its file names them in the field `failure_report`.
     Fixed,
 }
 

@@ -17,9 +17,9 @@
 //! | `lifetimes` | the two lawful expiries of a SYSTEM backup, of which the service picks one |
 //! | `writes` | what follows from the writes: the times of export records, and the count of a backup |
 //!
-//! A difference fails no case and ends none. It is one of the further findings of the trail, with an [`Assertion`] from
-//! which the shrinker makes an ordinary check. A comparison that could not be made is never taken for an equal one: the
-//! trail has its reason.
+//! A difference fails no case and ends none. It is one of the further findings of the check log, with an [`Assertion`]
+//! from which the shrinker makes an ordinary check. A comparison that could not be made is never taken for an equal
+//! one: the check log has its reason.
 
 mod classes;
 mod compare;
@@ -42,7 +42,7 @@ use futures::future::BoxFuture;
 use lookback_case_format::program::Program;
 use lookback_client::{RawAnswer, Request};
 use lookback_findings::finding::{Assertion, FROM_MODEL, Finding, VariableSource};
-use lookback_findings::verdict::trail::NotCompared;
+use lookback_findings::verdict::check_log::NotCompared;
 
 /// The service that a program runs on, as far as the comparison has to ask it.
 pub trait LiveService: Sync {

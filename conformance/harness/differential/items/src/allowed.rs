@@ -1,13 +1,14 @@
-//! Finds out whether a response that differs is among the outcomes that a doubt allows, where that takes further calls.
+//! Finds out whether a response that differs is among the outcomes that a tolerance allows, where that takes further
+//! calls.
 //!
-//! | the doubt | the further calls |
+//! | the tolerance | the further calls |
 //! | --- | --- |
 //! | a change is refused for a while, and then accepted | it is sent again, and the last response is compared |
 //! | UpdateTable shows a setting before or after the change | the reference service describes the table before and after |
 //! | an invalid action is rejected before a reused token | the reference service gets the transaction without its token |
 //! | a Scan may name an attribute that its index lacks | the reference service gets it without the index, and without the projection |
 //!
-//! The doubts that a request and its two responses settle by themselves are left to `ruling`.
+//! The tolerances that a request and its two responses settle by themselves are left to `ruling`.
 
 use std::time::Duration;
 
@@ -32,7 +33,7 @@ const TABLE_QUOTA: usize = 2_500;
 impl Lockstep<'_> {
     /// Sends a step to both services. Of the outcomes that are allowed, the one that is nearest to the target's is
     /// expected.
-    pub async fn call_within_doubts(self, step: &ProgramStep) -> Responses {
+    pub async fn call_within_tolerances(self, step: &ProgramStep) -> Responses {
         let is_update = operation_of(step) == Operation::UpdateTable;
         let mut before = Value::Null;
         if is_update {
@@ -136,7 +137,7 @@ impl Lockstep<'_> {
     }
 }
 
-/// Whether the two outcomes differ in a way that a doubt allows, if its proviso holds.
+/// Whether the two outcomes differ in a way that a tolerance allows, if its proviso holds.
 fn is_allowed(proviso: Proviso, step: &ProgramStep, responses: &Responses) -> bool {
     let [expected, found] = [&responses.expected, &responses.found].map(|it| match it.error() {
         Some(name) => Some(knowledge::AnswerKind::Rejected(name)),

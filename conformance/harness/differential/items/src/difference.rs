@@ -9,7 +9,6 @@
 
 use std::collections::BTreeSet;
 
-use crate::side::operation_of;
 use lookback_case_format::knowledge;
 use lookback_client::Operation;
 use lookback_findings::finding::Tier;
@@ -20,7 +19,7 @@ use serde_json::Value;
 use super::message::{EquivalentMessages, template};
 use super::normalise::{INDEX_ORDER, Numbers, normalised};
 use super::places::differing_places;
-use crate::side::CallOutcome;
+use crate::side::{CallOutcome, operation_of};
 
 const HTTP_OK: u16 = 200;
 /// The status of an ordinary rejection, which summaries leave out.

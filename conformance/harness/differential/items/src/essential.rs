@@ -2,9 +2,10 @@
 //!
 //! `Exploration::not_compared` uses this to make a run inconclusive if one of them is missing or mostly fails.
 
+use lookback_client::Operation;
+
 use super::difference::DifferenceKind;
 use super::results::ItemReport;
-use lookback_client::Operation;
 
 /// The operations needed to compare stored items.
 const ESSENTIAL_OPERATIONS: [Operation; 4] =

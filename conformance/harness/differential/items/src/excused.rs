@@ -1,9 +1,9 @@
 //! Reports the *excused* differences: those between the service and the reference model that do not fail a run, because
 //! nothing shows which of the two behaves like DynamoDB.
 //!
-//! For each response field and error, `corpus/api/fields.txt` has either evidence of what DynamoDB does, or a *doubt*:
-//! a reason why a correct service may differ from the model. The report groups the differences by their doubts, in
-//! lines of the form `COUNT in SUBJECTS: DOUBT`.
+//! For each response field and error, `corpus/api/fields.txt` has either evidence of what DynamoDB does, or a
+//! *tolerance*: a reason why a correct service may differ from the model. The report groups the differences by their
+//! tolerances, in lines of the form `COUNT in SUBJECTS: TOLERANCE`.
 
 use std::collections::BTreeMap;
 
@@ -13,13 +13,13 @@ use serde::Serialize;
 use crate::difference::ItemCause;
 use crate::results::ItemReport;
 
-/// The most subjects that the text names for one doubt. The JSON has all.
+/// The most subjects that the text names for one tolerance. The JSON has all.
 const SUBJECTS_MAX: usize = 2;
 
-/// The differences that one doubt excuses.
+/// The differences that one tolerance excuses.
 #[derive(Serialize)]
 pub struct Excused {
-    /// The text of the doubt.
+    /// The text of the tolerance.
     reason: &'static str,
     /// How many responses have them.
     count: u64,
@@ -42,14 +42,14 @@ impl Excused {
 }
 
 impl ItemReport {
-    /// The excused differences by their doubts, the most frequent first.
+    /// The excused differences by their tolerances, the most frequent first.
     pub fn excused(&self) -> Vec<Excused> {
         let mut by_reason = BTreeMap::new();
         for report in self.without_evidence() {
             let cause = &report.cause;
-            // `examples` has every request with this cause. The doubt is looked up for each, because it may depend on
-            // the request.
-            for reason in report.examples.iter().filter_map(|it| cause.doubt(&it.request)) {
+            // `examples` has every request with this cause. The tolerance is looked up for each, because it may depend
+            // on the request.
+            for reason in report.examples.iter().filter_map(|it| cause.tolerance(&it.request)) {
                 let excused = by_reason.entry(reason).or_insert_with(|| Excused {
                     reason,
                     count: 0,
@@ -66,7 +66,7 @@ impl ItemReport {
         all
     }
 
-    /// A heading, and a line for each doubt. Empty if nothing was excused.
+    /// A heading, and a line for each tolerance. Empty if nothing was excused.
     pub(super) fn excused_text(&self) -> String {
         let all = self.excused();
         if all.is_empty() {

@@ -15,7 +15,6 @@
 
 use std::collections::BTreeSet;
 
-use crate::side::operation_of;
 use lookback_client::Operation::CreateTable;
 use lookback_client::Unreachable;
 use lookback_client::retry::is_limited_per_minute;
@@ -29,7 +28,7 @@ use super::intervals::{Clocks, RequestInterval, Starts};
 use super::lag::{Lockstep, Responses};
 use super::parts::{AnsweredRequest, ResponsePiece, wrong_parts};
 use super::steps::{creation, is_write, read_backs};
-use crate::side::CallOutcome;
+use crate::side::{CallOutcome, operation_of};
 
 /// The responses of one step are numbered. This is the number of the step's own call.
 const OWN_CALL: usize = 0;
@@ -251,7 +250,7 @@ impl Comparison<'_> {
     /// Sends a step to both services, and takes note of a server error or a lost connection that a retry has got past.
     async fn call(&mut self, current: IndexedStep<'_>) -> Responses {
         let IndexedStep { index, step } = current;
-        let Responses { expected, found } = Box::pin(self.services.call_within_doubts(step)).await;
+        let Responses { expected, found } = Box::pin(self.services.call_within_tolerances(step)).await;
         let of_reference = self.services.reference.take_setback(step);
         let of_target = self.services.target.take_setback(step);
         if self.steady_failure == Some(index) {

@@ -14,11 +14,11 @@
 use std::collections::BTreeMap;
 
 use lookback_case_format::corpus::{CorpusError, Source};
+use lookback_stored_files::expectations::FailingCauses;
 use regex::Regex;
 use serde::{Deserialize, Serialize};
 
 use super::difference::{DifferenceKind, ItemCause};
-use lookback_stored_files::expectations::FailingCauses;
 
 /// The newest supported version of the format of these files.
 const FILE_VERSION: u32 = 1;

@@ -31,9 +31,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use lookback_case_format::program::Circumstances;
-use lookback_client::Operation;
 use lookback_client::retry::{ATTEMPTS_MAX, Backoff, STRIKES_MAX};
-use lookback_client::{Request, Target};
+use lookback_client::{Operation, Request, Target};
+use lookback_engine::pool::TargetFactory;
 use lookback_runner::run::{CaseResult, Options, judge_program, wait_for_time_of_day};
 use lookback_traffic::program::Program;
 use serde_json::json;
@@ -42,7 +42,6 @@ use crate::side::{Side, WAIT_MAX};
 use execute::{DifferingStep, ProgramResult, execute};
 use known::Matchers;
 use lag::Lockstep;
-use lookback_engine::pool::TargetFactory;
 use message::EquivalentMessages;
 
 /// The service under test, the reference service, and the settings for comparing them.

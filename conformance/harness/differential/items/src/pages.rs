@@ -3,7 +3,6 @@
 //! A [`Side`] is one of the two services that a program of item operations is compared on. `Side::call` uses this for
 //! the steps that ask for all pages. Any other step gets one full page.
 
-use crate::side::operation_of;
 use lookback_client::Request;
 use lookback_client::pagination::short_page::ShortPage;
 use lookback_client::pagination::{Cursors, EndlessListing, cursor};
@@ -13,6 +12,7 @@ use lookback_traffic::program::ProgramStep;
 use serde_json::{Map, Value, json};
 
 use super::side::{CallOutcome, Side};
+use crate::side::operation_of;
 
 /// The maximum number of Scan segments to read. If a Scan has more, only its first response is compared.
 pub const SEGMENTS_MAX: i64 = 8;

@@ -2,7 +2,7 @@
 //! program.
 //!
 //! The answer is a [`RowRuling`], usually from a row of `corpus/api/fields.txt`. It is either a *rule* that the service
-//! breaks, or a *doubt* that allows its outcome. A rule is the id of a *clause* (a stated rule of DynamoDB) or of a
+//! breaks, or a *tolerance* that allows its outcome. A rule is the id of a *clause* (a stated rule of DynamoDB) or of a
 //! *record* (a recorded response of AWS). The [`Weight`] of the ruling says whether the difference fails the run. One
 //! without a ruling does.
 //!
@@ -55,7 +55,7 @@ impl ItemCause {
     }
 
     /// Why the difference is not [firm](Weight::Firm).
-    pub fn doubt(&self, request: &str) -> Option<&'static str> {
+    pub fn tolerance(&self, request: &str) -> Option<&'static str> {
         self.ruling(request)?.excuse()
     }
 
@@ -210,7 +210,7 @@ mod tests {
     use super::*;
     use lookback_client::Operation;
 
-    const DOUBT: &str = "a doubt";
+    const TOLERANCE: &str = "a doubt";
     const NO_RULE: &str = "wrong, without a rule";
     const ACCEPTED: &str = "accepted";
     const INVALID: &str = "ValidationException: no";
@@ -223,7 +223,7 @@ mod tests {
             expected: sides[0].to_owned(),
             found: sides[1].to_owned(),
         };
-        cause.ruling(request).map_or(NO_RULE, |it| it.rule().unwrap_or(DOUBT))
+        cause.ruling(request).map_or(NO_RULE, |it| it.rule().unwrap_or(TOLERANCE))
     }
 
     #[test]
@@ -234,15 +234,15 @@ mod tests {
             ("Query", "/(no last page)", ["nothing", "a text"], "ITEM-022"),
             ("Query", "/ScannedCount", ["a number", "a number"], "ITEM-042"),
             ("UpdateItem", "/Attributes/../M", ["{}", "nothing"], "API-001"),
-            ("UpdateItem", "/Attributes", ["nothing", "{}"], DOUBT),
+            ("UpdateItem", "/Attributes", ["nothing", "{}"], TOLERANCE),
             ("UpdateItem", "(stored)/Item/../S", ["a text", "a text"], NO_RULE),
             ("TransactGetItems", "/Responses/../S", ["a text", "a text"], "API-012"),
             (transaction, "/CancellationReasons", ["a list", "nothing"], "ITEM-018"),
             (transaction, "/CancellationReasons", ["nothing", "an object"], "API-002"),
-            (transaction, "/CancellationReasons/../Message", ["a text", "a text"], DOUBT),
+            (transaction, "/CancellationReasons/../Message", ["a text", "a text"], TOLERANCE),
             ("GetItem", "", ["an object", "null"], NO_RULE),
             ("TagResource", "", ["null", "{}"], "WIRE-014"),
-            ("GetItem", "/ConsumedCapacity/ReadCapacityUnits", ["nothing", "a number"], DOUBT),
+            ("GetItem", "/ConsumedCapacity/ReadCapacityUnits", ["nothing", "a number"], TOLERANCE),
             ("GetItem", "/ConsumedCapacity/ReadCapacityUnits", ["nothing", "a text"], "API-003"),
         ] {
             assert_eq!(ruled(operation, DifferenceKind::Body, at, sides, "{}"), expected, "{operation} {at}");
@@ -279,10 +279,10 @@ mod tests {
             (DifferenceKind::Refused, [ACCEPTED, INVALID], with_size, NO_RULE),
             (DifferenceKind::Accepted, [INVALID, ACCEPTED], scan, "API-023"),
             (DifferenceKind::Error, [INVALID, not_found], scan, "API-023"),
-            (DifferenceKind::Error, [INVALID, not_found], of_missing_table, DOUBT),
+            (DifferenceKind::Error, [INVALID, not_found], of_missing_table, TOLERANCE),
             (DifferenceKind::Error, [INVALID, "HTTP 500 InternalFailure: "], "{", "WIRE-008"),
             (DifferenceKind::Error, [INVALID, "HTTP 422 ValidationException: no"], scan, "API-023"),
-            (DifferenceKind::Message, [INVALID, "ValidationException: other"], scan, DOUBT),
+            (DifferenceKind::Message, [INVALID, "ValidationException: other"], scan, TOLERANCE),
         ] {
             assert_eq!(ruled("Scan", kind, "", sides, request), expected, "{sides:?} {request}");
         }

@@ -9,12 +9,11 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
-use lookback_client::Operation;
 use lookback_client::ledger::Ledger;
 use lookback_client::retry::{self, Backoff};
 use lookback_client::wait::grace::Awaited;
 use lookback_client::wait::{Wait, is_active};
-use lookback_client::{Request, Target, Unreachable};
+use lookback_client::{Operation, Request, Target, Unreachable};
 use lookback_differential_fields::stale::Change;
 use lookback_findings::json::Json;
 use lookback_findings::sync::lock;

@@ -1,5 +1,5 @@
 //! Says in plain words what an [`ItemCause`] means, and how it ranks among the failures of a report. The reports of
-//! `explore` call these methods for their headings and stories.
+//! `explore` call these methods for their headings and failure reports.
 //!
 //! A cause is a class of differences between the responses of the target (`found`) and of the reference service
 //! (`expected`) to the calls of an item program. For a difference in the body, `at` is its path, such as
@@ -7,7 +7,7 @@
 
 use lookback_case_format::knowledge::AnswerKind;
 use lookback_findings::finding::Tier;
-use lookback_reporting::story::{Event, Severity, plain};
+use lookback_reporting::failure_report::{Event, Severity, plain};
 
 use super::difference::{DifferenceKind, ItemCause, NUMBER_SPELLING, outcome_of_summary};
 use super::normalise::INDEX_ORDER;
@@ -16,7 +16,7 @@ use super::places::{ANY, OMITTED_SEGMENTS};
 /// The value of `Cause::expected` or `Cause::found` if that response has no member at the path; see
 /// `places::describe_shape`.
 const ABSENT: &str = "nothing";
-/// The time of every event in a story, because item programs record no times.
+/// The time of every event in a failure report, because item programs record no times.
 const NO_TIME_S: f64 = 0.0;
 
 impl ItemCause {

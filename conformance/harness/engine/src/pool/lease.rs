@@ -148,10 +148,10 @@ impl<'a> Lease<'a> {
         logged
     }
 
-    pub(crate) fn company_of(&self, logged: &Arc<Program>) -> Vec<Arc<Program>> {
+    pub(crate) fn other_programs_of(&self, logged: &Arc<Program>) -> Vec<Arc<Program>> {
         // A model in this process is new for each program.
         match self.target.describe().url {
-            Some(_) => self.process.company_of(logged),
+            Some(_) => self.process.other_programs_of(logged),
             None => Vec::new(),
         }
     }

@@ -11,7 +11,7 @@ use crate::health::Health;
 use crate::lock;
 
 /// How many other programs a failure is tried beside. Each try may take a new process.
-const COMPANY_MAX: usize = 8;
+const OTHER_PROGRAMS_MAX: usize = 8;
 
 pub(super) struct Process {
     /// `None` for a service that Lookback has not started.
@@ -51,12 +51,12 @@ impl Process {
     pub fn log(&self, program: Arc<Program>) {
         let mut recent = lock(&self.recent);
         recent.push_back(program);
-        if recent.len() > COMPANY_MAX + 1 {
+        if recent.len() > OTHER_PROGRAMS_MAX + 1 {
             recent.pop_front();
         }
     }
 
-    pub fn company_of(&self, program: &Arc<Program>) -> Vec<Arc<Program>> {
+    pub fn other_programs_of(&self, program: &Arc<Program>) -> Vec<Arc<Program>> {
         let recent = lock(&self.recent);
         let others = recent.iter().filter(|it| !Arc::ptr_eq(it, program));
         others.cloned().collect()

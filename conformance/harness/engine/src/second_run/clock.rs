@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use lookback_case_format::program::Program;
 use lookback_findings::finding::Place;
-use lookback_findings::verdict::trail::ClockDoubt;
+use lookback_findings::verdict::check_log::ClockDoubt;
 use lookback_findings::words;
 use lookback_launch::started::{Care, Doubts, Instance, Monotonic};
 use lookback_runner::run::{CaseResult, Options, TargetLost, Verdict};
@@ -116,7 +116,7 @@ fn summary(result: &CaseResult) -> String {
 fn with_unmoved_timers(mut result: CaseResult) -> CaseResult {
     let why = "the service may time a token or a limit by its monotonic clock, which a tracer does not move";
     let reason = format!("{why}: {}", summary(&result));
-    result.trail.clock_doubt = Some(ClockDoubt::Open);
+    result.check_log.clock_doubt = Some(ClockDoubt::Open);
     result.cast_doubt_on_losses(why);
     result.not_judged(reason)
 }
@@ -135,7 +135,7 @@ fn after_careful_run(first: CaseResult, mut second: CaseResult, care: Care) -> C
             "data was lost once, and not {change}: either the service loses it at times, or a jump of the clock has outrun the service"
         ));
     }
-    second.trail.clock_doubt = Some(clock_doubt);
+    second.check_log.clock_doubt = Some(clock_doubt);
     if second.verdict == Verdict::Pass {
         second.add_note(&format!("passed {change}; before that it failed at {}", summary(&first)));
     }

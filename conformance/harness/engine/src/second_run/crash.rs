@@ -20,15 +20,15 @@ const OUTPUT_EDGE_LINES: usize = 3;
 
 /// Whether a program has no verdict because its process was broken.
 pub(super) fn met_broken_service(result: &CaseResult) -> bool {
-    let trail = &result.trail;
-    result.verdict == Verdict::Indeterminate && (trail.met_broken_service || trail.outage.is_some())
+    let check_log = &result.check_log;
+    result.verdict == Verdict::Indeterminate && (check_log.met_broken_service || check_log.outage.is_some())
 }
 
 impl Engine {
     /// The result of a program that may have had an outage. A failed restart is its own, but a crash may be the work of
     /// another.
     pub(crate) fn with_outage(&self, result: CaseResult) -> CaseResult {
-        let Some(failure) = result.trail.outage.clone() else {
+        let Some(failure) = result.check_log.outage.clone() else {
             return result;
         };
         let is_crash = failure.0.iter().any(|it| it.harm() == Some(&Harm::Crash));
@@ -46,7 +46,7 @@ impl Engine {
 
     /// Whether there is a crash to isolate.
     pub(super) fn may_have_crashed(&self, all: &[Ended<'_>]) -> bool {
-        let had_outage = all.iter().any(|it| it.run.result.trail.outage.is_some());
+        let had_outage = all.iter().any(|it| it.run.result.check_log.outage.is_some());
         self.policy.isolates_crashes && (had_outage || !lock(&self.broken_operations).is_empty())
     }
 
@@ -61,8 +61,8 @@ impl Engine {
         let second = self.run_on(lease, program, self.new_number(), &self.options, Recorded::Always).await?;
         let of_request = self.crash(instance).filter(|_| second.verdict == Verdict::Indeterminate);
         // A crash that comes by itself, or after a fault, breaks no request.
-        let step = |it: &CaseResult| Some(it.trail.outage.as_ref()?.first()?.step.position.clone());
-        let repeated = second.trail.outage.clone().filter(|_| step(&first) == step(&second));
+        let step = |it: &CaseResult| Some(it.check_log.outage.as_ref()?.first()?.step.position.clone());
+        let repeated = second.check_log.outage.clone().filter(|_| step(&first) == step(&second));
         Ok(match of_request.or(repeated) {
             Some(failure) => failed(program, second, failure),
             None => second,
@@ -113,11 +113,11 @@ fn output(instance: &Instance, broken: &BrokenRequest) -> String {
 }
 
 fn failed(program: &Program, mut run: CaseResult, failure: Findings) -> CaseResult {
-    run.trail.calls.fatal = failure.first().map(|it| it.operation().to_string());
+    run.check_log.calls.fatal = failure.first().map(|it| it.operation().to_string());
     match &program.unspecified {
         // No response counts against a service in such a case. A crash does, and as a failure it can be listed in
         // expectations.
-        Some(why) if run.trail.outage.is_none() => CaseResult {
+        Some(why) if run.check_log.outage.is_none() => CaseResult {
             verdict: Verdict::Unspecified,
             reason: Some(format!("{why}; recorded at {}", lookback_findings::words::summary(&failure)).into()),
             ..run

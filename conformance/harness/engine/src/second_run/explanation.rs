@@ -16,7 +16,7 @@ use std::sync::Arc;
 use lookback_case_format::program::{Circumstances, Program};
 use lookback_command::CommandError;
 use lookback_findings::finding::{Finding, Findings};
-use lookback_findings::verdict::trail::{CheckId, ClockDoubt};
+use lookback_findings::verdict::check_log::{CheckId, ClockDoubt};
 use lookback_runner::run::{CaseResult, TargetLost};
 
 use crate::Engine;
@@ -59,8 +59,8 @@ impl Explanation {
     pub fn note(&self) -> Option<String> {
         match self {
             Self::Sometimes => Some("it happens only sometimes: the same check passed in a second run".to_owned()),
-            Self::Beside(company) => {
-                let ids = Vec::from_iter(company.iter().map(|it| it.id.as_str())).join(", ");
+            Self::Beside(other_programs) => {
+                let ids = Vec::from_iter(other_programs.iter().map(|it| it.id.as_str())).join(", ");
                 Some(format!("it happens only beside other work: the case passes alone, and fails with {ids}"))
             }
             _ => None,
@@ -82,10 +82,10 @@ impl Recheck {
         if findings.any(|it| it.tier().is_some() && CheckId::of(it) == *check) {
             return Self::Failed;
         }
-        let made = run.trail.checks.get(check);
+        let made = run.check_log.checks.get(check);
         let has_passed = match made {
             Some(made) => !made.has_findings && made.unchecked_keys.is_empty(),
-            None => check.is_incidental() && run.trail.calls.is_complete,
+            None => check.is_incidental() && run.check_log.calls.is_complete,
         };
         if has_passed { Self::Passed } else { Self::NotMade }
     }
@@ -101,27 +101,27 @@ impl Recheck {
 }
 
 impl Engine {
-    /// Finds out when a program fails. `company` was there when it did, and `recheck` says what a run has made of the
-    /// failed check. Also returns the result of its run alone.
+    /// Finds out when a program fails. `other_programs` was there when it did, and `recheck` says what a run has made
+    /// of the failed check. Also returns the result of its run alone.
     ///
     /// # Errors
     /// The service has become unreachable.
     pub async fn explain(
         &self,
         program: &Program,
-        company: &[Arc<Program>],
+        other_programs: &[Arc<Program>],
         recheck: impl Fn(&CaseResult) -> Recheck + Sync,
     ) -> Result<(Explanation, CaseResult), TargetLost> {
-        let alone = match company {
+        let alone = match other_programs {
             [] => self.run_extra(program).await?,
             _ => self.run_on_unused_process(program).await?,
         };
-        let explanation = match (recheck(&alone), alone.trail.clock_doubt) {
+        let explanation = match (recheck(&alone), alone.check_log.clock_doubt) {
             (Recheck::Failed, _) => Explanation::Always,
             (_, Some(ClockDoubt::Open)) => Explanation::ClockInDoubt,
             (Recheck::Passed, Some(ClockDoubt::IsCause)) => Explanation::CausedByClock,
             (Recheck::NotMade, _) => Explanation::Unknown,
-            (Recheck::Passed, None) => match self.least_company(program, company, &recheck).await? {
+            (Recheck::Passed, None) => match self.fewest_other_programs(program, other_programs, &recheck).await? {
                 Some(needed) => Explanation::Beside(needed),
                 None => Explanation::Sometimes,
             },
@@ -155,15 +155,15 @@ impl Engine {
         Box::pin(self.run_on(&lease, program, number, &options, Recorded::Never)).await
     }
 
-    /// The fewest programs of `company` beside which a program fails that has passed alone. `None` if they make no
-    /// difference.
-    async fn least_company(
+    /// The fewest programs of `other_programs` beside which a program fails that has passed alone. `None` if they make
+    /// no difference.
+    async fn fewest_other_programs(
         &self,
         program: &Program,
-        company: &[Arc<Program>],
+        other_programs: &[Arc<Program>],
         recheck: &(impl Fn(&CaseResult) -> Recheck + Sync),
     ) -> Result<Option<Vec<Arc<Program>>>, TargetLost> {
-        let mut needed = Vec::from_iter(company.iter().filter(|it| !self.waits_long(it)).cloned());
+        let mut needed = Vec::from_iter(other_programs.iter().filter(|it| !self.waits_long(it)).cloned());
         if needed.is_empty() || self.waits_long(program) || !self.fails_beside(program, &needed, recheck).await? {
             return Ok(None);
         }
@@ -193,11 +193,11 @@ impl Engine {
     async fn fails_beside(
         &self,
         program: &Program,
-        company: &[Arc<Program>],
+        other_programs: &[Arc<Program>],
         recheck: &(impl Fn(&CaseResult) -> Recheck + Sync),
     ) -> Result<bool, TargetLost> {
         let accompanied = program.under(Circumstances {
-            company: [company, &program.circumstances.company].concat(),
+            other_programs: [other_programs, &program.circumstances.other_programs].concat(),
             ..program.circumstances.clone()
         });
         let result = self.run_on_unused_process(&accompanied).await?;

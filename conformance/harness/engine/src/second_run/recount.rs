@@ -75,7 +75,7 @@ impl Engine {
                 runs.push(self.run_extra(ended.program).await?);
                 self.options.shared.note_second_run(None);
             }
-            ended.run.result.trail.loss_varies = true;
+            ended.run.result.check_log.loss_varies = true;
         }
         Ok(())
     }

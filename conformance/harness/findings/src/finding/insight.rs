@@ -19,7 +19,7 @@ pub enum Insight {
     NoManifest,
     /// An incremental export has the lines of a full one.
     NotIncremental,
-    /// The export agrees with its control. The expected items come from the read with this label, which was wrong.
+    /// The export agrees with its source scan. The expected items come from the read with this label, which was wrong.
     EarlierRead(String),
     /// The import that should have filled the table has ended as FAILED.
     FailedImport {
@@ -31,7 +31,8 @@ pub enum Insight {
     /// The FailureCode and the FailureMessage of an export or an import that should not have failed.
     Failure { code: String, message: String },
     /// What the keys or the notes of a fixed scenario say.
-    Story {
+    #[serde(rename = "story")]
+    Scenario {
         sentence: String,
         /// Whether the sentence is more than a count.
         #[serde(default)]
@@ -47,6 +48,6 @@ pub enum Insight {
 
 impl Insight {
     pub fn cause(sentence: String) -> Self {
-        Self::Story { sentence, names_cause: true, writes: Vec::new() }
+        Self::Scenario { sentence, names_cause: true, writes: Vec::new() }
     }
 }

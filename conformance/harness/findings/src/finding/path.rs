@@ -4,8 +4,11 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// A mechanism through which stored data comes back: a kind of backup, export or import.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema, strum::IntoStaticStr,
+)]
 #[serde(rename_all = "kebab-case")]
+#[strum(serialize_all = "kebab-case")]
 pub enum RecoveryPath {
     Backup,
     SystemBackup,
@@ -21,14 +24,7 @@ impl RecoveryPath {
 
     /// Its name on the command line and in files.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Backup => "backup",
-            Self::SystemBackup => "system-backup",
-            Self::PointInTime => "point-in-time",
-            Self::Export => "export",
-            Self::Incremental => "incremental",
-            Self::Import => "import",
-        }
+        self.into()
     }
 
     pub fn display_name(self) -> &'static str {

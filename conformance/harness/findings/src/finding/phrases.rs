@@ -1,9 +1,10 @@
 //! The sides of a finding in the words that files hold. Expectations have checksums of them, so a change needs a
 //! migration.
 
+use lookback_client::Operation;
+
 use super::{Blamed, Finding, Got, Kind, Place, Reply, Shown, StepKind, Wanted};
 use crate::json::elements;
-use lookback_client::Operation;
 
 pub(crate) const SAME_ON_LIVE_TABLE: &str = " (a live table shows the same difference)";
 pub const NO_SECOND_EFFECT: &str = "TransactWriteItems to have no effect when its ClientRequestToken is repeated";

@@ -2,8 +2,7 @@
 
 use std::str::FromStr;
 
-use lookback_client::Access;
-use lookback_client::Operation;
+use lookback_client::{Access, Operation};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -16,9 +15,23 @@ pub const ITEM_FIELDS: [&str; 4] = ["Item", "Items", "Responses", "Count"];
 pub const EXPORT_FIELDS: [&str; 3] = ["Items", "items", "records"];
 
 /// What an expectation compares, the most important first.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    Default,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Serialize,
+    Deserialize,
+    JsonSchema,
+    strum::IntoStaticStr,
+)]
 #[serde(rename_all = "lowercase")]
 #[non_exhaustive]
+#[strum(serialize_all = "kebab-case")]
 pub enum Tier {
     /// Items and their survival.
     Data,
@@ -34,11 +47,7 @@ impl Tier {
 
     /// The tier's name in reports and on the command line.
     pub fn word(self) -> &'static str {
-        match self {
-            Self::Data => "data",
-            Self::Behaviour => "behaviour",
-            Self::Wording => "wording",
-        }
+        self.into()
     }
 }
 

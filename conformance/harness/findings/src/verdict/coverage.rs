@@ -23,8 +23,8 @@ impl RecoveryPath {
 
 /// The coverage of any path by a case that a crash has ended. The service offers the path, so `--lacks` is no remedy.
 pub fn of_crash(run: &CaseResult) -> Option<Coverage> {
-    let (trail, (verdict, reason)) = (&run.trail, run.ending());
-    let has_crashed = trail.met_broken_service || trail.outage.is_some() || trail.calls.fatal.is_some();
+    let (check_log, (verdict, reason)) = (&run.check_log, run.ending());
+    let has_crashed = check_log.met_broken_service || check_log.outage.is_some() || check_log.calls.fatal.is_some();
     (has_crashed && verdict == Verdict::Indeterminate)
         .then(|| Coverage::missing(plain_names(&reason), "repair the crashes, or run again"))
 }
@@ -59,7 +59,7 @@ mod tests {
     fn a_crash_asks_for_its_repair() {
         let mut run = CaseResult::new("a", Verdict::Indeterminate, Some("why".to_owned()));
         assert_eq!(of_crash(&run), None);
-        run.trail.met_broken_service = true;
+        run.check_log.met_broken_service = true;
         let coverage = Coverage::missing("why", "repair the crashes, or run again");
         assert_eq!(of_crash(&run), Some(coverage));
     }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use lookback_reporting::losses::RecordedLoss;
 
-use super::trail::CheckId;
+use super::check_log::CheckId;
 use super::{CaseResult, Verdict};
 use crate::finding::{Finding, Findings, Kind};
 
@@ -30,7 +30,7 @@ impl CaseResult {
     pub fn shows(&self, finding: &Finding) -> bool {
         let check = CheckId::of(finding);
         let reported = self.failure.iter().flat_map(Findings::counted);
-        reported.chain(&self.trail.further_findings).any(|it| {
+        reported.chain(&self.check_log.further_findings).any(|it| {
             CheckId::of(it) == check && it.tier() == finding.tier() && it.got.is_error() == finding.got.is_error()
         })
     }

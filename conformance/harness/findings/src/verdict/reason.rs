@@ -5,8 +5,7 @@
 use std::fmt::{self, Display};
 use std::ops::Deref;
 
-use lookback_client::Operation;
-use lookback_client::Unreachable;
+use lookback_client::{Operation, Unreachable};
 
 /// It dereferences to its text. A plain text converts to a reason of the kind [`ReasonKind::Other`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -10,7 +10,7 @@ const NOTES_PASS: &str = "These changes do no harm, or their evidence is weak. T
 
 impl Entry {
     fn markup(&self) -> Html {
-        let mut calls = lookback_reporting::story::Story::default();
+        let mut calls = lookback_reporting::failure_report::FailureReport::default();
         calls.events.clone_from(&self.events);
         html! {
             @if !self.events.is_empty() { pre tabindex="0" { code { (calls.body(None)) } } }

@@ -58,7 +58,7 @@ fn the_reds_come_between_the_balance_and_the_changed_rows() {
     for report in [comparison.text(None), comparison.section().into_string(), comparison.summary("check")] {
         let parts = ["30 worse, 1 better than the baseline; 1 accepted", "got worse", "right data"];
         assert!(parts.map(|it| report.find(it).unwrap()).is_sorted(), "{report}");
-        // The terminal has three stories and ten lines.
+        // The terminal has three failure reports and ten lines.
         let count_min = if report.contains("and 18 more") { 13 } else { 31 };
         assert!(report.matches("--case a").count() >= count_min, "{report}");
     }

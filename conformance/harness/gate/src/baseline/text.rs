@@ -1,8 +1,8 @@
 //! Prints how a changed build of a service compares with its baseline, for the terminal.
 
 use lookback_command::counted;
+use lookback_reporting::failure_report::{self, FailureReport, Severity};
 use lookback_reporting::lines::{Lines, wrapped};
-use lookback_reporting::story::{self, Severity, Story};
 
 use super::{BaselineStanding, Comparison, Entry};
 
@@ -24,31 +24,31 @@ impl Entry {
     }
 
     /// A line has room only for how to see it and how to accept it.
-    fn story(&self) -> Story {
+    fn failure_report(&self) -> FailureReport {
         let title = format!("{}: {}", self.standing.label(), self.heading());
-        let mut story = Story::new(Severity::default(), title);
-        story.events.clone_from(&self.events);
+        let mut failure_report = FailureReport::new(Severity::default(), title);
+        failure_report.events.clone_from(&self.events);
         if let Some(it) = &self.sides {
             let builds = [("baseline", &*it.baseline), ("change", &it.change)];
-            story.sides(&it.expected, &builds);
+            failure_report.sides(&it.expected, &builds);
         }
         let mut notes = Vec::from_iter(self.cases.first().map(|it| format!("--case {it}")));
         for (label, text) in &self.facts {
             match label.as_str() {
                 "step" | "request" if !self.events.is_empty() => {}
-                "clause" => story.fact("rule", text),
+                "clause" => failure_report.fact("rule", text),
                 "accept" => {
-                    story.command(label, text);
+                    failure_report.command(label, text);
                     notes.push(text.clone());
                 }
-                _ => story.fact(label, text),
+                _ => failure_report.fact(label, text),
             }
         }
         if let Some(command) = &self.repeat {
-            story.command("repeat", command);
+            failure_report.command("repeat", command);
         }
-        story.note = String::from_iter(notes.iter().map(|it| format!(" ({it})")));
-        story
+        failure_report.note = String::from_iter(notes.iter().map(|it| format!(" ({it})")));
+        failure_report
     }
 
     /// Everything but the title, for JUnit and annotations.
@@ -74,22 +74,22 @@ impl Entry {
 }
 
 impl Comparison {
-    /// The balance, the promises, the stories of the failing entries, the paths that have changed, and a line for each
-    /// other entry.
+    /// The balance, the promises, the failure reports of the failing entries, the paths that have changed, and a line
+    /// for each other entry.
     pub fn text(&self, columns: Option<usize>) -> String {
         let mut text = format!("{}\n", self.conclusion());
         if let Some(deciders) = &self.decided_by {
             text += &wrapped(&format!("decided by {deciders}"), 2, columns);
         }
         text += &format!("\n{}", self.promises_text(columns));
-        let stories = Vec::from_iter(self.in_full().into_iter().map(Entry::story));
+        let failure_reports = Vec::from_iter(self.in_full().into_iter().map(Entry::failure_report));
         let notes = self.with(BaselineStanding::Note);
         if self.is_verbose {
-            let notes = notes.iter().map(|it| it.story());
-            let told = stories.into_iter().chain(notes);
+            let notes = notes.iter().map(|it| it.failure_report());
+            let told = failure_reports.into_iter().chain(notes);
             text.extend(told.map(|it| it.text(columns) + "\n"));
         } else {
-            text += &story::listing(&stories, "--html shows all", |it| it.text(columns));
+            text += &failure_report::listing(&failure_reports, "--html shows all", |it| it.text(columns));
         }
         if !self.changed_rows.is_empty() {
             let mut rows = Lines::new(2, 19, columns);

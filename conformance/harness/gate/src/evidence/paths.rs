@@ -1,10 +1,11 @@
 //! The recovery paths as subjects of evidence.
 
-use super::Coverage;
 use lookback_client::Operation::{
     self, CreateBackup, ExportTableToPointInTime, ImportTable, ListBackups, RestoreTableFromBackup,
     RestoreTableToPointInTime, UpdateContinuousBackups,
 };
+
+use super::Coverage;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Path {

@@ -18,13 +18,13 @@ mod restarts;
 use std::collections::BTreeSet;
 
 use lookback_case_format::case::fault::Fault;
-
-use super::Draw;
-use super::time_to_live::WAIT_FOR_ALL_DUE_S;
 use lookback_machine::Api;
 use lookback_machine::goal::{Goal, GoalGroup, StepsWithOrigins};
 use lookback_machine::operation::{Number, Operation, RestoreSource};
 use lookback_machine::random::Random;
+
+use super::Generator;
+use super::time_to_live::WAIT_FOR_ALL_DUE_S;
 
 /// The maximum number of tries for one goal.
 const TRIES_MAX: usize = 24;
@@ -61,8 +61,9 @@ impl Aim {
 
     /// Whether the program should end right after its goals.
     ///
-    /// After a disconnect, the first copy of the request may still arrive at any time. [`lookback_machine::late_copies`] removes
-    /// the disconnect if that copy could disturb a later step, so each further step risks losing the goal.
+    /// After a disconnect, the first copy of the request may still arrive at any time.
+    /// [`lookback_machine::late_copies`] removes the disconnect if that copy could disturb a later step, so each
+    /// further step risks losing the goal.
     fn must_end_early(&self) -> bool {
         self.group == GoalGroup::During(Fault::Disconnect)
     }
@@ -71,12 +72,12 @@ impl Aim {
 /// The generator's state before a try, for undoing it.
 struct Checkpoint {
     /// The steps are left out because they are costly to copy. A try only appends to them, so their count is enough.
-    draw_without_steps: Draw,
+    generate_without_steps: Generator,
     step_count: usize,
 }
 
-impl Draw {
-    /// Draws a whole program of about `length` operations.
+impl Generator {
+    /// Generates a whole program of about `length` operations.
     pub fn aim_at_goals(&mut self, aim: &Aim, length: usize) {
         self.world.prepare_for_goals();
         if aim.avoids_edge_cases() {
@@ -153,7 +154,7 @@ impl Draw {
         };
         let first_new_backup = self.state().backups.len();
         if let Some(table) = table {
-            self.draw_goal(goal, table);
+            self.generate_goal(goal, table);
         }
         self.read_results(goal, first_new_backup);
 
@@ -214,7 +215,7 @@ impl Draw {
     fn checkpoint(&mut self) -> Checkpoint {
         Checkpoint {
             step_count: self.machine.program.steps.len(),
-            draw_without_steps: Self {
+            generate_without_steps: Self {
                 machine: self.machine.copy_without_steps(),
                 rng: self.rng.clone(),
                 world: self.world.clone(),
@@ -226,7 +227,7 @@ impl Draw {
 
     /// Rolls back to a checkpoint, but keeps the current state of the random generator, so that the next try differs.
     fn undo(&mut self, checkpoint: Checkpoint) {
-        let undone = std::mem::replace(self, checkpoint.draw_without_steps);
+        let undone = std::mem::replace(self, checkpoint.generate_without_steps);
         self.rng = undone.rng;
         self.machine.program.steps = undone.machine.program.steps;
         self.machine.program.steps.truncate(checkpoint.step_count);

@@ -4,12 +4,13 @@
 //! A backup may or may not include the writes within [`BAND_S`] of it, so a wait of that length on either side makes
 //! its items predictable.
 
-use super::Draw;
 use lookback_machine::Feature;
 use lookback_machine::operation::Operation::{self, CreateBackup, DeleteBackup, Wait};
 use lookback_machine::operation::{Name, RestoreSource};
 use lookback_machine::random::Random;
 use lookback_machine::time::{BAND_S, INSTANT_S};
+
+use super::Generator;
 
 /// Each check restores every backup, so one is deleted when there are more than this.
 const BACKUPS_MAX: usize = 4;
@@ -19,7 +20,7 @@ const SERIES_LENGTH: usize = 3;
 const WRITES_DURING_BACKUP_PERCENT: u32 = 25;
 const WRITES_DURING_RESTORE_PERCENT: u32 = 15;
 
-impl Draw {
+impl Generator {
     /// Takes a backup, usually with no write in the minute before or after it.
     pub fn take_backup(&mut self, table: Name) {
         if !self.has(Feature::Backups) {

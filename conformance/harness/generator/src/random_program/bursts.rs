@@ -1,17 +1,18 @@
 //! Generates *bursts*: programs with a lot of data, or with every variant of one thing, such as every kind of write.
 //!
 //! Random choice would rarely take such data through all of backups, restores, exports and imports. So
-//! [`Plan::new`](super::ProgramPlan::new) gives a burst to the programs with certain numbers, and `Plan::script` draws
-//! it.
+//! [`Plan::new`](super::ProgramPlan::new) gives a burst to the programs with certain numbers, and `Plan::script`
+//! generates it.
 
 mod every_form;
 mod sizes;
 
-use super::Draw;
 use lookback_machine::Feature;
 use lookback_machine::attribute::Attribute;
 use lookback_machine::operation::{Export, ExportScope, Name, Number, Operation, RestoreSource};
 use lookback_machine::time::BAND_S;
+
+use super::Generator;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Burst {
@@ -89,10 +90,10 @@ impl Burst {
     }
 }
 
-impl Draw {
-    /// Draws a burst. Unless it [keeps its items](Burst::keeps_its_items), random operations then fill the program up
-    /// to `length`.
-    pub(super) fn draw_burst(&mut self, burst: Burst, length: usize) {
+impl Generator {
+    /// Generates a burst. Unless it [keeps its items](Burst::keeps_its_items), random operations then fill the program
+    /// up to `length`.
+    pub(super) fn generate_burst(&mut self, burst: Burst, length: usize) {
         match burst {
             Burst::LargeItems { count } => self.large_items(count),
             Burst::SmallItems { count } => self.many_items(count),

@@ -2,13 +2,14 @@
 //! `Plan::script` calls it, except for programs that aim at goals. Two kinds of [`Burst`] have a further check of their
 //! own.
 
-use super::bursts::Burst;
-use super::{Draw, ProgramPlan};
 use lookback_machine::Feature;
 use lookback_machine::operation::Operation::{self, Await, DeleteBackup, Wait};
 use lookback_machine::operation::{Number, Overrides, RestoreSource};
 use lookback_machine::random::Random;
 use lookback_machine::time::{DAY_S, HOUR_S, RETENTION_S};
+
+use super::bursts::Burst;
+use super::{Generator, ProgramPlan};
 
 // A check takes one count for two things: the earlier times of each table that it recovers, and the earlier exports
 // that it reads again. The checks in this file come after the deletion of the tables, so the count only affects
@@ -19,8 +20,8 @@ const REREAD_NO_EXPORT: usize = 0;
 /// Backups are numbered in the order of their creation.
 const FIRST_BACKUP: Number = 0;
 
-impl Draw {
-    pub fn draw_ending(&mut self, plan: &ProgramPlan) {
+impl Generator {
+    pub fn generate_ending(&mut self, plan: &ProgramPlan) {
         self.delete_all_tables(plan.burst);
         let may_change_capacity = plan.features.contains(&Feature::CapacityChanges);
         match plan.burst {

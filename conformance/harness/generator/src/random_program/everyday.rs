@@ -1,9 +1,8 @@
 //! The keys, names and values of an everyday application, for ordinary programs. Unlike [those that are
 //! hard](super::hard), each could be in anybody's table, so no service has an excuse to alter it.
 
-use serde_json::{Map, Value, json};
-
 use lookback_machine::attribute::Scalar;
+use serde_json::{Map, Value, json};
 
 /// The names of the partition key and of the sort key. One pair is not in alphabetical order.
 pub(super) const KEY_NAMES: [[&str; 2]; 4] = [["pk", "sk"], ["pk", "sk"], ["pk", "sk"], ["user_id", "created"]];

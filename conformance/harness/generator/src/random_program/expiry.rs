@@ -14,12 +14,13 @@ mod table;
 mod times;
 
 use lookback_traffic::rng::SeededRng;
+
 use stages::{ProgramSize, Stages};
 use table::{ExpiringTable, Role, TableWithoutTtl};
 pub(super) use times::lookalikes;
 use times::{DUE, LONG_WAIT_S};
 
-use super::Draw;
+use super::Generator;
 use lookback_machine::attribute::Scalar::{self, B, N, S};
 use lookback_machine::operation::Name;
 use lookback_machine::operation::Operation::{self, Await, CheckExpiry, CreateBackup, SeeExpiry, Wait};
@@ -84,8 +85,8 @@ fn fixed_scenario(specs: &[TableWithoutTtl], attributes: &[&'static str]) -> Vec
     program(&mut rng, tables_of(specs, attributes), size)
 }
 
-impl Draw {
-    /// Draws the program for a random run.
+impl Generator {
+    /// Generates the program for a random run.
     pub fn every_expiry(&mut self) {
         if !self.has(Feature::TimeToLive) {
             return;

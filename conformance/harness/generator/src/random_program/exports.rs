@@ -3,17 +3,18 @@
 //! An incremental export covers a *period* between two *instants*: times that the program saves with [`SaveInstant`],
 //! and refers to by number. An export may or may not include the writes within [`BAND_S`] of such a time.
 
-use super::Draw;
 use lookback_machine::Feature;
 use lookback_machine::operation::Operation::{self, SaveInstant, Wait};
 use lookback_machine::operation::{Export, ExportScope, Name};
 use lookback_machine::random::Random;
 use lookback_machine::time::{BAND_S, DAY_S, PERIOD_S_MIN};
 
+use super::Generator;
+
 /// How often other clients write while an export is requested.
 const WRITES_DURING_EXPORT_PERCENT: u32 = 50;
 
-impl Draw {
+impl Generator {
     /// Starts an export. It may also start exports of other tables, or of the same one, which run concurrently.
     pub fn start_exports(&mut self, table: Name) {
         let export = if self.percent_chance_if(Feature::IncrementalExports, 40) {
@@ -54,7 +55,7 @@ impl Draw {
         Some(self.any_export(table, scope))
     }
 
-    /// An export of this scope, with a drawn prefix, format, filter and options.
+    /// An export of this scope, with a generated prefix, format, filter and options.
     pub fn any_export(&mut self, table: Name, scope: ExportScope) -> Export {
         self.machine.state.any_export(&mut self.rng, table, scope)
     }

@@ -5,12 +5,12 @@
 //! "Ann" and "ann". The exception is `1.5` and `1.50`, which are one number written in two ways. The runner expands
 //! `${repeat:k:1023}` to 1,023 times "k".
 
+use lookback_machine::attribute::Scalar;
+use lookback_machine::canonical::{canonical, type_and_content};
 use lookback_traffic::rng::SeededRng;
 use serde_json::{Map, Value, json};
 
 use super::scalars::random_text;
-use lookback_machine::attribute::Scalar;
-use lookback_machine::canonical::{canonical, type_and_content};
 
 #[rustfmt::skip]
 const TEXTS: [[&str; 2]; 24] = [

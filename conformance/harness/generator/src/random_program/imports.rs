@@ -1,13 +1,14 @@
 //! Generates imports for random programs. An import reads newly uploaded objects (see `uploads`), the files of an
 //! earlier export, or items that the caller provides. The `deck` of usual programs, `retries` and the bursts call it.
 
-use super::Draw;
 use lookback_machine::attribute::{Attribute, Scalar};
 use lookback_machine::definition::{Definition, IndexDefinition};
 use lookback_machine::object::{ImportEncoding, ImportFormat, Object};
 use lookback_machine::operation::{Import, ImportFiles, Name, Operation};
 use lookback_machine::random::Random;
 use lookback_machine::{Feature, Item};
+
+use super::Generator;
 
 /// So many items in each object puts them all into one.
 pub(super) const ALL_IN_ONE_OBJECT: usize = usize::MAX;
@@ -18,7 +19,7 @@ pub(super) struct ImportSource {
     pub schema: Vec<Attribute>,
 }
 
-impl Draw {
+impl Generator {
     /// Starts one import, or two that run side by side. Later operations may use the table of the first.
     pub fn start_imports(&mut self) {
         if !self.has(Feature::Imports) {
@@ -68,7 +69,7 @@ impl Draw {
         })
     }
 
-    /// An import with drawn indexes and options.
+    /// An import with generated indexes and options.
     pub(super) fn any_import(&mut self, source: ImportSource, name: Option<Name>) -> Import {
         let index_percent = self.world.index_percent;
         Import {

@@ -8,17 +8,18 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::{Value, json};
-
-use super::Draw;
-use super::hard::lookalikes;
 use lookback_machine::attribute::{Attribute, Scalar, numbered_key};
 use lookback_machine::operation::Name;
 use lookback_machine::random::Random;
 use lookback_machine::state::expiry::expiry_names;
 use lookback_machine::{Feature, Item};
+use serde_json::{Value, json};
 
-/// The key number of the first of [`Draw::numbered_items`]. It is above the numbers of the keys that other writes use.
+use super::Generator;
+use super::hard::lookalikes;
+
+/// The key number of the first of [`Generator::numbered_items`]. It is above the numbers of the keys that other writes
+/// use.
 const FIRST_NUMBERED_KEY: u64 = 1_000;
 
 /// A change of one attribute.
@@ -33,7 +34,7 @@ enum SlightChange<'a> {
     Remove(&'a str),
 }
 
-impl Draw {
+impl Generator {
     /// A new item with this key. Its index key attributes have the right types, so no index causes it to be rejected.
     pub fn any_item(&mut self, key: &Item) -> Item {
         let has_only_key = self.rng.chance(5);

@@ -6,17 +6,17 @@
 
 use std::collections::BTreeSet;
 
-use lookback_traffic::rng::SeededRng;
-use serde_json::Value;
-
-use super::hard::pairs;
-use super::scalars::random_text;
-use super::{Draw, everyday};
 use lookback_machine::Item;
 use lookback_machine::attribute::{Attribute, Scalar, numbered_key, with_attributes};
 use lookback_machine::canonical::key_id;
 use lookback_machine::operation::Name;
 use lookback_machine::random::Random;
+use lookback_traffic::rng::SeededRng;
+use serde_json::Value;
+
+use super::hard::pairs;
+use super::scalars::random_text;
+use super::{Generator, everyday};
 
 /// Separators that a service might use to join the partition key and the sort key. Every pool of hard keys with two
 /// string parts tests the common ones.
@@ -143,7 +143,7 @@ pub(super) fn distinct_keys(keys: &[Item]) -> Vec<&Item> {
     keys.iter().filter(|key| seen.insert(key_id(key))).collect()
 }
 
-impl Draw {
+impl Generator {
     /// The key for a write to a table. `None` if the table does not exist, or its pool has too few keys.
     pub fn any_key(&mut self, name: Name) -> Option<Item> {
         let table = self.machine.state.table(name)?;

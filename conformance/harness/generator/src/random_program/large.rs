@@ -1,10 +1,9 @@
 //! Unusually large values and items, for the bursts and the fixed scenarios. To keep programs small, a long text is
 //! stored as a template such as `${repeat:ab:3}`, which the runner expands to "ababab".
 
-use serde_json::{Value, json};
-
 use lookback_machine::Item;
 use lookback_machine::attribute::Scalar;
+use serde_json::{Value, json};
 
 /// The repeated unit of a large text. It has a line break, quotes, a CSV delimiter, and UTF-8 characters of one to four
 /// bytes.

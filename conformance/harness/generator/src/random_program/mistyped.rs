@@ -4,7 +4,6 @@
 //! Such an item was valid when it was written. The table has to keep it, and the index has to leave it out, also in a
 //! restored copy.
 
-use super::Draw;
 use lookback_machine::Feature;
 use lookback_machine::attribute::{Attribute, Scalar, with_attributes};
 use lookback_machine::definition::{Definition, GLOBAL_INDEX, IndexDefinition};
@@ -14,11 +13,13 @@ use lookback_machine::sample::{KEYS, key};
 use lookback_machine::time::BAND_S;
 use lookback_machine::write::ItemAction;
 
+use super::Generator;
+
 /// No other table of a random program has this name.
 const TABLE: Name = "mistyped";
 const INDEX_KEY: Attribute = Attribute::new("g", Scalar::N);
 
-impl Draw {
+impl Generator {
     pub fn index_mistyped_items(&mut self) {
         let creation = Operation::create_table(TABLE, Definition::of(&KEYS));
         if !self.has(Feature::IndexChanges) || !self.try_apply(creation) {

@@ -27,17 +27,17 @@ mod writes;
 use std::collections::BTreeSet;
 
 use lookback_case_format::program::DAY_S;
-use lookback_traffic::rng::SeededRng;
-
-use super::Draw;
-use super::world::World;
-use events::{EVENTS, Event};
-use lives::SUCCESSIONS;
 use lookback_machine::machine::{Machine, Purpose};
 use lookback_machine::random::Random;
 use lookback_machine::state::MachineState;
 use lookback_machine::time::BAND_S;
 use lookback_machine::{Feature, Known, Script};
+use lookback_traffic::rng::SeededRng;
+
+use super::Generator;
+use super::world::World;
+use events::{EVENTS, Event};
+use lives::SUCCESSIONS;
 use scenes::SCENES;
 
 /// Some programs that share the events among them.
@@ -68,7 +68,7 @@ const ROTATION_COUNT: u64 = 1_000;
 
 const PATHS: [Feature; 4] = [Feature::Backups, Feature::SystemBackups, Feature::PointInTime, Feature::Exports];
 
-/// What is known of an ordinary program before it is drawn.
+/// What is known of an ordinary program before it is generated.
 #[derive(Clone, Debug)]
 pub struct OrdinaryPlan {
     pub seed: u64,
@@ -113,7 +113,7 @@ impl OrdinaryPlan {
         used.chain(Feature::OF_SETTINGS).chain([Feature::ArnsOfWholeTables, Feature::Statements])
     }
 
-    /// Draws the program. It depends on nothing but the plan. It has no steps if the plan leaves it nothing to do.
+    /// Generates the program. It depends on nothing but the plan. It has no steps if the plan leaves it nothing to do.
     pub fn script(&self) -> Script {
         let (shift, position) = self.place();
         let mut state = MachineState::new(self.features.iter().copied());
@@ -133,21 +133,21 @@ impl OrdinaryPlan {
         let mut rng = SeededRng::new(self.seed, self.number);
         let time_of_day_s = u32::try_from(rng.below(DAY_S.into())).ok();
         let world = World::everyday(&mut rng, self.seed % ROTATION_COUNT + self.number);
-        let mut draw = Draw::in_world(rng, world, Machine::new(Purpose::Ordinary, state));
+        let mut generator = Generator::in_world(rng, world, Machine::new(Purpose::Ordinary, state));
         match shift {
-            None => SCENES.get(position as usize).known("a scene")(&mut draw),
-            Some(shift) if draw.is_on_slow_service() => {
-                draw.live_for_one_round_of_jobs(&self.lives(shift, position), position % 2 == 1);
+            None => SCENES.get(position as usize).known("a scene")(&mut generator),
+            Some(shift) if generator.is_on_slow_service() => {
+                generator.live_for_one_round_of_jobs(&self.lives(shift, position), position % 2 == 1);
             }
             Some(shift) if self.wait_s_max.is_some() => {
-                draw.live_around_one_capture(&self.lives(shift, position));
+                generator.live_around_one_capture(&self.lives(shift, position));
             }
             Some(shift) => {
                 let first_succession = self.seed.wrapping_add(position) % SUCCESSIONS.len() as u64;
-                draw.live_in_succession(&self.lives(shift, position), first_succession as usize);
+                generator.live_in_succession(&self.lives(shift, position), first_succession as usize);
             }
         }
-        let mut script = draw.machine.into_script();
+        let mut script = generator.machine.into_script();
         script.program.circumstances.time_of_day_s = time_of_day_s;
         script
     }
@@ -166,7 +166,7 @@ impl OrdinaryPlan {
 
     /// The events of each life of the program at this position of its shift.
     fn lives(&self, shift: &Shift, position: u64) -> Vec<Vec<Event>> {
-        // All programs of a shift have to shuffle alike, and not as any program draws.
+        // All programs of a shift have to shuffle alike, and not as any program generates.
         let first_number = self.number - position;
         let mut rng = SeededRng::new(!self.seed, first_number);
         let mut lives = Vec::new();
@@ -180,7 +180,7 @@ impl OrdinaryPlan {
     }
 }
 
-impl Draw {
+impl Generator {
     fn live_in_succession(&mut self, lives: &[Vec<Event>], first_succession: usize) {
         let mut successions = SUCCESSIONS.into_iter().cycle().skip(first_succession).step_by(3);
         let mut table = self.begin_first_life();
@@ -190,7 +190,7 @@ impl Draw {
             }
             self.live_through(table, events);
         }
-        self.draw_aftermath(table);
+        self.generate_aftermath(table);
     }
 
     /// On a real clock, the events of the first life come before the only capture, and the others after it. No event
@@ -209,7 +209,7 @@ impl Draw {
             for event in events {
                 self.write_any_kind(table);
                 if event.needs.is_none_or(|feature| self.has(feature)) {
-                    (event.draw)(self, table);
+                    (event.generator)(self, table);
                 }
             }
             self.write_any_kind(table);
@@ -218,6 +218,6 @@ impl Draw {
         if let Some(capture) = capture {
             self.recover_capture(capture);
         }
-        self.draw_aftermath(table);
+        self.generate_aftermath(table);
     }
 }

@@ -6,17 +6,17 @@
 
 use std::collections::BTreeSet;
 
-use lookback_traffic::rng::SeededRng;
-
-use super::aim::Aim;
-use super::bursts::Burst;
-use super::deck::CHECK_INTERVAL;
-use super::{Draw, OrdinaryPlan};
 use lookback_machine::feature::FEATURES;
 use lookback_machine::goal::{Goal, GoalGroup};
 use lookback_machine::operation::Operation;
 use lookback_machine::random::Random;
 use lookback_machine::{Feature, Script};
+use lookback_traffic::rng::SeededRng;
+
+use super::aim::Aim;
+use super::bursts::Burst;
+use super::deck::CHECK_INTERVAL;
+use super::{Generator, OrdinaryPlan};
 
 /// The length of a program with a burst. Most of the burst's own operations do not count.
 const BURST_LENGTH: usize = 30;
@@ -25,7 +25,7 @@ const REFUSAL_COUNT: usize = 3;
 /// The size of a page in a program that [lists its jobs](Plan::lists_jobs_in_pages).
 const JOBS_PER_PAGE: usize = 2;
 
-/// What is known of a random program before it is drawn.
+/// What is known of a random program before it is generated.
 #[derive(Clone, Debug)]
 pub struct ProgramPlan {
     pub(super) seed: u64,
@@ -47,8 +47,8 @@ pub struct ProgramPlan {
 
 impl ProgramPlan {
     pub fn new(seed: u64, number: u64, has_small_data: bool) -> Self {
-        // Invert the seed, because the program itself is drawn from `seed` and must not get the same random numbers as
-        // its plan.
+        // Invert the seed, because the program itself is generated from `seed` and must not get the same random numbers
+        // as its plan.
         let mut rng = SeededRng::new(!seed, number);
         let burst = if has_small_data { None } else { Burst::scheduled(number) };
         let features = features(&mut rng, number, burst);
@@ -63,24 +63,24 @@ impl ProgramPlan {
         self.number
     }
 
-    /// Draws the program. It depends on nothing but the plan.
+    /// Generates the program. It depends on nothing but the plan.
     pub fn script(&self) -> Script {
         let ordinary = self.ordinary_plan().map(|plan| plan.script());
         if let Some(script) = ordinary.filter(|it| !it.program.steps.is_empty()) {
             return script;
         }
-        let mut draw = Draw::new(self);
+        let mut generator = Generator::new(self);
         if let Some(aim) = &self.aim {
-            draw.aim_at_goals(aim, self.length);
+            generator.aim_at_goals(aim, self.length);
         } else {
-            self.draw_main_part(&mut draw);
-            self.draw_early_goals(&mut draw);
-            draw.draw_ending(self);
+            self.generate_main_part(&mut generator);
+            self.generate_early_goals(&mut generator);
+            generator.generate_ending(self);
             if self.changes_listings() {
-                draw.apply_all([Operation::ChangeBackupsBetweenPages, Operation::ChangeItemsBetweenPages]);
+                generator.apply_all([Operation::ChangeBackupsBetweenPages, Operation::ChangeItemsBetweenPages]);
             }
         }
-        draw.machine.into_script()
+        generator.machine.into_script()
     }
 
     /// One program in eight is an ordinary one, unless it has another job. Those take each event through each path,
@@ -103,44 +103,44 @@ impl ProgramPlan {
         })
     }
 
-    fn draw_main_part(&self, draw: &mut Draw) {
+    fn generate_main_part(&self, generator: &mut Generator) {
         if self.burst.is_some() {
             // A provisioned table would throttle a burst.
-            let features = &mut draw.machine.state.features;
+            let features = &mut generator.machine.state.features;
             features.remove(&Feature::CapacityChanges);
         }
         if self.wait_s_max.is_some() {
-            draw.draw_around_one_pause(self);
+            generator.generate_around_one_pause(self);
         } else if let Some(burst) = self.burst {
-            draw.draw_burst(burst, self.length);
+            generator.generate_burst(burst, self.length);
         } else {
-            draw.deal_with_checks(self.length);
+            generator.deal_with_checks(self.length);
         }
         // A burst adds nothing if it needs a feature that the service lacks. Fall back to usual operations then.
-        if draw.machine.program.steps.is_empty() {
-            draw.deal_until(self.length);
+        if generator.machine.program.steps.is_empty() {
+            generator.deal_until(self.length);
         }
     }
 
     /// Adds some goals to a few usual programs, because a short run ends before it gets to the programs that aim at
     /// goals.
-    fn draw_early_goals(&self, draw: &mut Draw) {
+    fn generate_early_goals(&self, generator: &mut Generator) {
         if self.has_refusals() {
-            draw.reach_goals(GoalGroup::Refusals.goals(), REFUSAL_COUNT);
+            generator.reach_goals(GoalGroup::Refusals.goals(), REFUSAL_COUNT);
         }
         if self.lists_jobs_in_pages()
-            && let Some(table) = draw.focus
+            && let Some(table) = generator.focus
         {
             let page_size = Some(JOBS_PER_PAGE);
-            draw.apply_all([Operation::Await, Operation::ListJobs { table, page_size }]);
+            generator.apply_all([Operation::Await, Operation::ListJobs { table, page_size }]);
         }
         if self.tests_index_order() {
             let goals = Goal::orders();
             let count = goals.len();
-            draw.reach_goals(goals, count);
+            generator.reach_goals(goals, count);
         }
         if self.tests_mistyped_index_keys() {
-            draw.index_mistyped_items();
+            generator.index_mistyped_items();
         }
     }
 

@@ -12,8 +12,6 @@
 //! The *lag* is how far the service's latest restorable time is behind the present. A restore to a point in time has to
 //! wait that out.
 
-use super::bursts::Burst;
-use super::{Draw, ProgramPlan};
 use lookback_machine::object::ImportFormat;
 use lookback_machine::operation::Operation::{self, Await, AwaitRestorable, DeleteBackup, SaveInstant, Wait};
 use lookback_machine::operation::{Export, ExportScope, Name, Number};
@@ -21,6 +19,9 @@ use lookback_machine::random::Random;
 use lookback_machine::state::MachineState;
 use lookback_machine::time::{BAND_S, INSTANT_S, PERIOD_S_MIN};
 use lookback_machine::{Feature, Known};
+
+use super::bursts::Burst;
+use super::{Generator, ProgramPlan};
 
 const PAUSE_S: i64 = BAND_S;
 /// The limit on operations. Short programs let more of them wait concurrently.
@@ -70,9 +71,9 @@ fn pause_and_restore_s(lag_s: i64) -> i64 {
     PAUSE_S + INSTANT_S + lag_s
 }
 
-impl Draw {
-    /// Draws the main part of a program on a real clock.
-    pub fn draw_around_one_pause(&mut self, plan: &ProgramPlan) {
+impl Generator {
+    /// Generates the main part of a program on a real clock.
+    pub fn generate_around_one_pause(&mut self, plan: &ProgramPlan) {
         // Count the reserved time as spent for now, so that the first operations cannot use it.
         let reserved_s = self.reserved_s(plan);
         self.machine.state.spend_wait_time(reserved_s);
@@ -80,7 +81,7 @@ impl Draw {
         if let Some(burst) = plan.burst {
             // No random operations fill the program up after the burst.
             let length = 0;
-            self.draw_burst(burst, length);
+            self.generate_burst(burst, length);
         } else {
             // Two thirds of the operations come before the pause, and the last third after it.
             self.deal_until(plan.length * 2 / 3);

@@ -1,12 +1,13 @@
 //! Generates changes to the settings of point-in-time recovery, and restores and exports of times near the old end of
 //! the recovery window. The `deck` of usual programs lists these methods.
 
-use super::Draw;
 use lookback_machine::Feature;
 use lookback_machine::operation::Operation::{self, Configure};
 use lookback_machine::operation::{ExportScope, Name, RestoreSource, Setting};
 use lookback_machine::random::Random;
 use lookback_machine::time::{BAND_S, DAY_S, HOUR_S, RETENTION_DAYS};
+
+use super::Generator;
 
 /// How long before a saved time leaves the recovery window it is exported and restored.
 const WINDOW_MARGIN_S: i64 = 3 * HOUR_S;
@@ -18,7 +19,7 @@ const NEEDING_RECOVERY: [Feature; 4] =
 /// How often other clients write while recovery is turned on.
 const WRITES_DURING_ENABLING_PERCENT: u32 = 35;
 
-impl Draw {
+impl Generator {
     /// Whether the program has any use for point-in-time recovery.
     pub fn needs_recovery(&self) -> bool {
         NEEDING_RECOVERY.into_iter().any(|it| self.has(it))

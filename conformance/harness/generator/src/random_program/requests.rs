@@ -5,14 +5,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Draw;
 use lookback_machine::canonical::key_id;
 use lookback_machine::operation::Name;
 use lookback_machine::random::Random;
 use lookback_machine::write::{AttributeEdit, ItemAction, ItemChange, ItemWrite, Route, WriteCondition};
 use lookback_machine::{Feature, Item};
 
-/// How often an update is drawn in search of one that its item allows.
+use super::Generator;
+
+/// How often an update is generated in search of one that its item allows.
 const UPDATE_TRIES_MAX: usize = 8;
 const RETURN_VALUES_OF_UPDATE: [&str; 4] = ["ALL_OLD", "ALL_NEW", "UPDATED_OLD", "UPDATED_NEW"];
 
@@ -58,9 +59,9 @@ const EDIT_KINDS: [(EditKind, u64); 11] = [
     (EditKind::ChangeExpiry, 1),
 ];
 
-impl Draw {
+impl Generator {
     /// A write request with up to `count_max` changes. If several are allowed, some may go to other tables. `None` if
-    /// no change could be drawn.
+    /// no change could be generated.
     pub fn any_write_request(&mut self, table: Name, route: Route, count_max: u64) -> Option<ItemWrite> {
         let mut write = ItemWrite::new(route, table, []);
         let mut used_keys = BTreeSet::new();
@@ -102,7 +103,7 @@ impl Draw {
     pub fn any_action(&mut self, table: Name, key: Item, route: Route) -> Option<ItemAction> {
         let is_transaction = matches!(route, Route::Transaction { .. });
         let allows_updates = is_transaction || route == Route::Single;
-        // If the request cannot carry the drawn kind, a condition check becomes an update, and an update a put.
+        // If the request cannot carry the generated kind, a condition check becomes an update, and an update a put.
         match self.weighted_choice(&ACTION_KINDS) {
             ActionKind::Delete => Some(ItemAction::Delete(key)),
             ActionKind::ConditionCheck if is_transaction => Some(ItemAction::ConditionCheck(key)),
@@ -140,7 +141,7 @@ impl Draw {
     }
 
     /// The name of an attribute, and an edit of it. [`super::items`] says what each attribute holds. `None` if it has
-    /// drawn a change of the time to live in a program without one.
+    /// generated a change of the time to live in a program without one.
     fn any_edit(&mut self) -> Option<(&'static str, AttributeEdit)> {
         let name = self.rng.one_of(&["a", "b", "c"]);
         let member = self.rng.one_of(&["x", "y", "z"]);

@@ -1,10 +1,9 @@
 //! Generates requests that are resent with the same idempotency token, and retries of failed exports and imports.
-//! `Draw::draw_burst` calls [`Draw::every_retry`], and other generators use single parts.
+//! `Generator::generate_burst` calls [`Generator::every_retry`], and other generators use single parts.
 //!
 //! Tokens are numbered in the order of sending, and [`Repeat`] resends the request of one. To show whether the service
 //! applied it twice, a transaction increments two *counters*: items that no other write uses.
 
-use super::{Draw, Generator};
 use lookback_machine::attribute::numbered_key;
 use lookback_machine::operation::Operation::{
     self, Await, CheckTable, DeleteTable, FailExport, FailImport, ListJobs, Repeat, ReuseToken, Wait,
@@ -16,6 +15,8 @@ use lookback_machine::state::tokens::SentKind;
 use lookback_machine::time::{BAND_S, HOUR_S};
 use lookback_machine::write::{ABSENT, AttributeEdit, ItemAction, ItemWrite, Route, WriteCondition};
 use lookback_machine::{Feature, Item};
+
+use super::{AddOperations, Generator};
 
 /// The key number of counter 0. It is above the numbers of the keys that new tables are filled with.
 const FIRST_COUNTER_KEY: u64 = 500;
@@ -39,7 +40,7 @@ const RECENT_TOKEN_COUNT: usize = 4;
 const REPEATED_IMPORT: Name = "imported";
 const RETRIED_IMPORT: Name = "retried";
 
-impl Draw {
+impl Generator {
     /// The number of the latest token that was sent.
     pub fn latest_token(&self) -> Number {
         self.machine.token_count
@@ -79,22 +80,22 @@ impl Draw {
         }
     }
 
-    /// Draws a program with every way to send a request again. It ends by listing the jobs, which shows any that were
-    /// started twice.
+    /// Generates a program with every way to send a request again. It ends by listing the jobs, which shows any that
+    /// were started twice.
     pub fn every_retry(&mut self) {
         let Some((table, _)) = self.recoverable_table() else {
             return;
         };
-        let repetitions: Vec<Generator> =
-            vec![Self::repeated_transactions, Self::outdated_transaction, Self::repeated_export, |draw, _| {
-                draw.repeated_import()
+        let repetitions: Vec<AddOperations> =
+            vec![Self::repeated_transactions, Self::outdated_transaction, Self::repeated_export, |generator, _| {
+                generator.repeated_import()
             }];
         // These come last, because a service that accepts a request which has to fail ends the program.
-        let failures: Vec<Generator> =
-            vec![Self::cancelled_transaction, Self::retried_export, |draw, _| draw.retried_import()];
+        let failures: Vec<AddOperations> =
+            vec![Self::cancelled_transaction, Self::retried_export, |generator, _| generator.retried_import()];
         for generators in [repetitions, failures] {
-            for generator in self.rng.shuffled(generators) {
-                generator(self, table);
+            for add_operations in self.rng.shuffled(generators) {
+                add_operations(self, table);
                 self.apply(Await);
             }
         }
@@ -199,7 +200,7 @@ impl Draw {
             return None;
         }
         let mut export = self.any_export(table, ExportScope::Present);
-        // The drawn options might leave the token out.
+        // The generated options might leave the token out.
         export.options.defaults = Defaults::Usual;
         Some(export)
     }
@@ -228,7 +229,7 @@ impl Draw {
         }
     }
 
-    /// Uploads objects, and draws an import of them.
+    /// Uploads objects, and generates an import of them.
     fn import_of_upload(&mut self, name: Option<Name>) -> Option<Import> {
         if !self.has(Feature::Imports) {
             return None;

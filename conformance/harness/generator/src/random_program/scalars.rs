@@ -1,10 +1,9 @@
 //! Generates random strings, numbers and binary values, to cover combinations that the fixed lists in `hard` lack.
 //! `hard`, `keys` and `values` call it.
 
-use lookback_traffic::rng::SeededRng;
-
 use lookback_machine::attribute::Scalar;
 use lookback_machine::random::Random;
+use lookback_traffic::rng::SeededRng;
 
 /// The parts of random strings. Most of them mean something in JSON, Ion, CSV, a URL or a format string.
 #[rustfmt::skip]

@@ -1,6 +1,6 @@
 //! Generates the indexes and settings of tables for random programs. `tables`, `imports` and others call it for a new
-//! table. The `deck` of usual programs lists [`Draw::change_index`] and [`Draw::change_setting`], which change an
-//! existing one.
+//! table. The `deck` of usual programs lists [`Generator::change_index`] and [`Generator::change_setting`], which
+//! change an existing one.
 //!
 //! A *setting* is anything that can be configured on a table. The code passes settings on in four forms:
 //!
@@ -20,12 +20,9 @@
 //! | --- | --- | --- |
 //! | a new table and its indexes | below 30, from the `Options` | `Definition::input` and [`record_maxima_of_indexes`] |
 //! | an index that is added or changed later | its `units`, from 180 up | [`derive_maxima_from_units`] |
-//! | a table that is changed later | 500 to 900 | [`Draw::change_of_class_encryption_or_maxima`] |
+//! | a table that is changed later | 500 to 900 | [`Generator::change_of_class_encryption_or_maxima`] |
 
 use lookback_findings::json::Json;
-use serde_json::{Value, json};
-
-use super::Draw;
 use lookback_machine::Feature;
 use lookback_machine::attribute::Attribute;
 use lookback_machine::definition::{
@@ -35,6 +32,9 @@ use lookback_machine::operation::Operation::{self, Configure};
 use lookback_machine::operation::{Name, Setting};
 use lookback_machine::options::{Encryption, RequestOptions, maxima};
 use lookback_machine::random::Random;
+use serde_json::{Value, json};
+
+use super::Generator;
 
 /// A random number below this is added to each capacity, so that a service which mixes up two capacities is noticed.
 const CAPACITY_VARIATION: u64 = 10;
@@ -55,7 +55,7 @@ const WRITES_DURING_CHANGE_PERCENT: u32 = 20;
 /// How often a change of capacity that keeps the billing mode includes a given global index.
 const INDEX_CAPACITY_CHANGE_PERCENT: u32 = 60;
 
-impl Draw {
+impl Generator {
     /// The definition of a table with these keys, which has each possible index with a probability of `index_percent`.
     pub fn any_definition(&mut self, schema: &[Attribute], index_percent: u32) -> Definition {
         let mut definition = Definition::of(schema);
@@ -99,7 +99,7 @@ impl Draw {
         index
     }
 
-    /// Draws the projection and the capacity of an index.
+    /// Generates the projection and the capacity of an index.
     fn vary_index(&mut self, index: &mut IndexDefinition) {
         let include = Projection::Include(self.rng.one_of(&INCLUDED));
         index.projection = self.rng.one_of(&[Projection::All, Projection::KeysOnly, include]);
@@ -202,7 +202,7 @@ impl Draw {
         })
     }
 
-    /// Draws a global index, and creates it. If the table already has one of that name, deletes that instead.
+    /// Generates a global index, and creates it. If the table already has one of that name, deletes that instead.
     pub fn change_index(&mut self, name: Name) {
         if !self.has(Feature::IndexChanges) {
             return;
@@ -262,8 +262,8 @@ impl Draw {
         None
     }
 
-    /// The other billing mode, more capacity, or new maxima for indexes. It never draws less capacity, because
-    /// decreases have a quota (clause TABLE-022). `None` if the draw has changed nothing.
+    /// The other billing mode, more capacity, or new maxima for indexes. It never generates less capacity, because
+    /// decreases have a quota (clause TABLE-022). `None` if the generate has changed nothing.
     fn change_of_capacity(&mut self, table: Name) -> Option<Setting> {
         let old = self.state().table(table)?.definition().clone();
         let mut new = old.clone();

@@ -1,11 +1,9 @@
 //! Chooses the table of the next operation, and generates the creation and the deletion of tables. Most other modules
-//! of `draw` call it.
+//! of `generator` call it.
 //!
 //! One table is in *focus*: it gets most operations, so that they interact.
 
 use lookback_case_format::case::step::OtherCaller;
-
-use super::{Draw, Generator};
 use lookback_machine::attribute::{Attribute, numbered_key};
 use lookback_machine::contents::KeyEntry;
 use lookback_machine::operation::Operation::{self, Configure, DeleteTable};
@@ -13,13 +11,15 @@ use lookback_machine::operation::{Name, Setting};
 use lookback_machine::random::Random;
 use lookback_machine::{Feature, Item};
 
+use super::{AddOperations, Generator};
+
 /// Some new tables get further items beside those with the usual keys. These are the number of the first such key, and
 /// how many of them share a partition.
 const FIRST_FURTHER_KEY: u64 = 100;
 const FURTHER_KEYS_PER_PARTITION: u64 = 7;
 const ALWAYS_PERCENT: u32 = 100;
 
-impl Draw {
+impl Generator {
     /// The table for the next operations: usually the one in focus. As side effects, it creates a table if there is
     /// none, and gives every new table its first items.
     pub fn next_table(&mut self) -> Option<Name> {
@@ -175,8 +175,8 @@ impl Draw {
         if !self.try_apply(DeleteTable(table)) {
             return;
         }
-        let generators: [Generator; 3] =
-            [|draw, _| draw.create_table(), Self::start_restore, |draw, _| draw.start_imports()];
+        let generators: [AddOperations; 3] =
+            [|generator, _| generator.create_table(), Self::start_restore, |generator, _| generator.start_imports()];
         let make_successor = self.rng.one_of(&generators);
         make_successor(self, table);
     }

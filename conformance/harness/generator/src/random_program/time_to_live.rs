@@ -4,10 +4,6 @@
 //! An expiry time depends on when the program runs, so the program first *defines* it as a variable, to which items
 //! then refer. Its [`Spelling`] says how it is written as a DynamoDB number.
 
-use serde_json::Value;
-
-use super::Draw;
-use super::expiry::lookalikes;
 use lookback_machine::Feature;
 use lookback_machine::attribute::Scalar;
 use lookback_machine::operation::Operation::{Configure, DefineExpiry};
@@ -15,6 +11,10 @@ use lookback_machine::operation::{Name, Setting};
 use lookback_machine::random::Random;
 use lookback_machine::state::expiry::Spelling;
 use lookback_machine::time::{BAND_S, DAY_S, EXPIRY_WAIT_S, HOUR_S};
+use serde_json::Value;
+
+use super::Generator;
+use super::expiry::lookalikes;
 
 /// The furthest expiry time that a program waits for, in seconds from its definition.
 const DUE_S_MAX: i64 = 3 * DAY_S;
@@ -35,7 +35,7 @@ const AWAIT_EXPIRY_PERCENT: u32 = 70;
 /// How often an attribute gets a value that only resembles an expiry time.
 const LOOKALIKE_PERCENT: u32 = 20;
 
-impl Draw {
+impl Generator {
     /// Defines the times that the first items can have, unless that has been done.
     pub fn define_first_expiries(&mut self) {
         if self.has(Feature::TimeToLive) && self.state().expiries.is_empty() {

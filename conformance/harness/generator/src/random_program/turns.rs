@@ -16,11 +16,11 @@
 use std::collections::BTreeSet;
 
 use lookback_case_format::case::fault::Fault;
+use lookback_machine::goal::{Goal, GoalGroup};
+use lookback_machine::{Feature, Known};
 
 use super::ProgramPlan;
 use super::aim::Aim;
-use lookback_machine::goal::{Goal, GoalGroup};
-use lookback_machine::{Feature, Known};
 
 /// The number of programs that a run without faults starts with before it aims at goals. They take unusual keys, values
 /// and writes through each recovery path, which finds lost data soonest.
@@ -56,7 +56,7 @@ const VARIANTS: [Feature; 12] = [
 ];
 
 impl ProgramPlan {
-    /// The plan of the program that a run with these faults draws in this turn.
+    /// The plan of the program that a run with these faults generates in this turn.
     pub fn of_turn(seed: u64, turn: u64, has_small_data: bool, faults: &[Fault]) -> Self {
         let plan_with_number = |number| Self::new(seed, number, has_small_data);
         let fault_groups = GoalGroup::of_faults(faults);

@@ -5,15 +5,15 @@
 //! encoding and one key schema, one of [`PREFIXES`], and one of [`OBJECT_NAMES`].
 
 use lookback_case_format::case::files::Compress;
-
-use super::Draw;
-use super::imports::ImportSource;
-use super::world::UploadFolder;
 use lookback_machine::attribute::{Attribute, Scalar, numbered_key, with_attributes};
 use lookback_machine::object::{FileLayout, ImportEncoding, ImportFormat, Object};
 use lookback_machine::operation::{ImportFiles, Operation};
 use lookback_machine::random::Random;
 use lookback_machine::{Feature, Item};
+
+use super::Generator;
+use super::imports::ImportSource;
+use super::world::UploadFolder;
 
 /// Objects are named by consecutive numbers from this one. With four digits each, their names sort in numerical order.
 const FIRST_OBJECT_NUMBER: usize = 1_000;
@@ -24,13 +24,13 @@ const PREFIXES: [&str; 4] = ["a", "a/", "ab/", "b/"];
 #[rustfmt::skip]
 const OBJECT_NAMES: [&str; 9] = ["x", "x.json", "x.gz", "x.csv", "deep/er/x", "a b+c%20é", "_x", "9", "10"];
 const CSV_DELIMITERS: [char; 6] = [',', ';', '|', ':', '\t', ' '];
-/// The attributes of a drawn item that always hold a scalar, and so fit into a cell.
+/// The attributes of a generated item that always hold a scalar, and so fit into a cell.
 const CSV_ATTRIBUTES: [&str; 3] = ["g", "h", "n"];
 /// How many keys an upload has beside the usual ones of its schema, and how many of its keys may come twice.
 const NEW_KEY_COUNT: usize = 4;
 const DUPLICATE_KEY_COUNT: usize = 6;
 
-impl Draw {
+impl Generator {
     /// The formats in which the program can import items with these keys.
     pub fn import_formats(&self, schema: &[Attribute]) -> Vec<ImportFormat> {
         let mut formats = vec![ImportFormat::Json];

@@ -5,14 +5,14 @@
 
 use std::collections::BTreeMap;
 
+use lookback_machine::attribute::{Attribute, Scalar};
+use lookback_machine::canonical::canonical;
+use lookback_machine::random::Random;
 use serde_json::{Map, Value, json};
 
 use super::hard::{HARD_NAMES, pairs};
 use super::scalars::random_text;
-use super::{Draw, everyday};
-use lookback_machine::attribute::{Attribute, Scalar};
-use lookback_machine::canonical::canonical;
-use lookback_machine::random::Random;
+use super::{Generator, everyday};
 
 /// A value inside this many lists and maps is never a list or a map itself.
 const DEPTH_MAX: u32 = 2;
@@ -41,7 +41,7 @@ const FLAT_FORMS: [(ValueForm, u64); 4] =
 /// The further forms of a value that is nested less deeply than [`DEPTH_MAX`].
 const NESTED_FORMS: [(ValueForm, u64); 3] = [(ValueForm::ListOrDeep, 1), (ValueForm::List, 1), (ValueForm::Map, 2)];
 
-impl Draw {
+impl Generator {
     /// True with a probability of `percent` if the program has hard values, and otherwise never.
     pub fn percent_chance_if_hard(&mut self, percent: u32) -> bool {
         self.rng.chance(percent) && self.world.has_hard_values

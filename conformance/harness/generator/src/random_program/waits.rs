@@ -4,11 +4,12 @@
 //! export them later. The items at an instant are predictable only if no write is near it: none within [`INSTANT_S`]
 //! for a restore, or [`BAND_S`] for an export.
 
-use super::Draw;
 use lookback_machine::operation::Operation::{self, CheckExpiry, SaveInstant, Wait};
 use lookback_machine::operation::{Name, Number};
 use lookback_machine::random::Random;
 use lookback_machine::time::{BAND_S, DAY_S, EXPIRY_WAIT_S_MIN, HOUR_S, INSTANT_S, PERIOD_S_MIN};
+
+use super::Generator;
 
 /// No long wait takes a program beyond this time.
 const PROGRAM_S_MAX: i64 = 120 * DAY_S;
@@ -19,7 +20,7 @@ const EXPIRY_WAITS_MAX: usize = 1;
 /// instant predictable, and the longer ones an export too.
 const MARGINS_S: [i64; 8] = [1, INSTANT_S, INSTANT_S, INSTANT_S, BAND_S, BAND_S, BAND_S, PERIOD_S_MIN];
 
-impl Draw {
+impl Generator {
     /// Saves an instant with no write for `margin_s` on either side. If too little waiting time is left, it uses the
     /// smaller margin that a restore needs, or saves no instant.
     pub fn save_quiet_instant(&mut self, mut margin_s: i64) {

@@ -1,11 +1,7 @@
 //! The random parameters that hold throughout one program: its table names, its keys, and whether it has edge-case
-//! values, rejected requests or races. `Draw::new` chooses them from the [`ProgramPlan`], and all generators read them.
+//! values, rejected requests or races. `Generator::new` chooses them from the [`ProgramPlan`], and all generators read
+//! them.
 
-use lookback_traffic::rng::SeededRng;
-
-use super::bursts::{Burst, DELETED_ITEMS_MAX};
-use super::keys::KeyPool;
-use super::{Draw, ProgramPlan, everyday};
 use lookback_machine::attribute::Attribute;
 use lookback_machine::attribute::Scalar::{self, B, N, S};
 use lookback_machine::object::ImportEncoding;
@@ -13,6 +9,11 @@ use lookback_machine::operation::Name;
 use lookback_machine::random::Random;
 use lookback_machine::state::expiry::{EXPIRES, expiry_names};
 use lookback_machine::{Item, Known};
+use lookback_traffic::rng::SeededRng;
+
+use super::bursts::{Burst, DELETED_ITEMS_MAX};
+use super::keys::KeyPool;
+use super::{Generator, ProgramPlan, everyday};
 
 /// The types of the partition key and of the sort key. Consecutive programs begin at consecutive entries, so a short
 /// run has them all.
@@ -204,7 +205,7 @@ fn key_types(rng: &mut SeededRng, plan: &ProgramPlan) -> Vec<&'static [Scalar]> 
     }
 }
 
-impl Draw {
+impl Generator {
     /// One of the program's key schemas.
     pub fn any_schema(&mut self) -> Vec<Attribute> {
         self.rng.one_of(&self.world.key_pools).schema

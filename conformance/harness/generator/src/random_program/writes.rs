@@ -4,16 +4,16 @@
 //!
 //! `requests` builds the individual requests. Their [`Route`] says which kind of request they are.
 
-use serde_json::json;
-
-use super::keys::distinct_keys;
-use super::{Draw, Generator};
 use lookback_machine::attribute::{Scalar, with_attributes};
 use lookback_machine::operation::{Name, Operation, Writers};
 use lookback_machine::random::Random;
 use lookback_machine::time::{BAND_S, INSTANT_S};
 use lookback_machine::write::{ABSENT, AttributeEdit, BATCH_SIZE_MAX, ItemAction, ItemWrite, Route};
 use lookback_machine::{Feature, Item};
+use serde_json::json;
+
+use super::keys::distinct_keys;
+use super::{AddOperations, Generator};
 
 /// How many races come in a row. Each has only a small chance to show a defect.
 const RACE_COUNT: usize = 3;
@@ -22,7 +22,7 @@ const ONE_CHANGE: u64 = 1;
 /// The most writes of one key that may each be followed by a wait.
 const SPACED_WRITES_MAX: usize = 4;
 
-impl Draw {
+impl Generator {
     /// Sends a write request with up to `count_max` changes. Returns whether that was possible.
     fn send_write(&mut self, table: Name, route: Route, count_max: u64) -> bool {
         match self.any_write_request(table, route, count_max) {
@@ -227,7 +227,7 @@ impl Draw {
     /// Sends writes of only one kind. If a service fails to record that kind, a later write of another kind could hide
     /// the omission.
     pub fn send_writes_of_one_kind(&mut self, table: Name) {
-        let kinds: [Generator; 6] = [
+        let kinds: [AddOperations; 6] = [
             Self::send_batch,
             Self::send_batch,
             Self::delete_many_items,

@@ -6,10 +6,10 @@
 use lookback_case_format::program::build::wait;
 use lookback_case_format::program::{Action, Call, Program};
 use lookback_client::Operation as Api;
+use lookback_machine::time::{HOUR_S, LAG_WAIT_S};
 use serde_json::{Value, json};
 
-use super::{Draw, create_backup, enable_recovery, variable};
-use lookback_machine::time::{HOUR_S, LAG_WAIT_S};
+use super::{Generator, create_backup, enable_recovery, variable};
 
 /// RATE-007.
 const CONCURRENT_RESTORES_MAX: u32 = 50;
@@ -83,7 +83,7 @@ fn paced(steps: impl IntoIterator<Item = Action>) -> Vec<Action> {
     paced
 }
 
-impl Draw {
+impl Generator {
     pub(super) fn restores_program(mut self) -> Program {
         let waves = self.waves_of_restores();
         let job_count = i64::try_from(waves.len()).unwrap_or(1) + 2;

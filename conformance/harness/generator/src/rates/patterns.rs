@@ -15,11 +15,11 @@
 use lookback_case_format::case::rates::{Beat, LIMITED, RatePattern, SameCalls, judged_rate};
 use lookback_case_format::program::Program;
 use lookback_client::Operation as Api;
-use serde_json::json;
-
-use super::{Draw, create_backup, enable_recovery, variable};
 use lookback_machine::Known;
 use lookback_machine::random::Random;
+use serde_json::json;
+
+use super::{Generator, create_backup, enable_recovery, variable};
 
 const SECOND_MS: u32 = 1_000;
 const MINUTE_MS: u32 = 60 * SECOND_MS;
@@ -82,7 +82,7 @@ fn all_but_create() -> impl Iterator<Item = Api> {
     LIMITED.into_iter().filter(|it| *it != CREATE)
 }
 
-impl Draw {
+impl Generator {
     /// The plainest patterns come first, so that the name of the first to fail says least. `None` if no pattern fits
     /// into the time.
     pub(super) fn patterns_program(mut self) -> Option<Program> {

@@ -3,9 +3,6 @@
 //! The tests read steps as a case file has them. A step that compares items lists them exactly under `are`. If several
 //! results are correct, it lists the parts of items that the result must `contain` and `lack` instead.
 
-use serde_json::{Value, json};
-
-use super::{machine_after, steps};
 use lookback_machine::Item;
 use lookback_machine::attribute::{Scalar, with_attributes};
 use lookback_machine::canonical::canonical;
@@ -22,6 +19,9 @@ use lookback_machine::state::expiry::Spelling;
 use lookback_machine::state::tables::Snapshot;
 use lookback_machine::time::DAY_S;
 use lookback_machine::write::{ItemAction, ItemWrite, Route};
+use serde_json::{Value, json};
+
+use super::{machine_after, steps};
 
 /// For each restored or imported table, the fields of its step that say which items it has to have.
 fn copies(operations: impl IntoIterator<Item = Operation>) -> Vec<Value> {

@@ -8,13 +8,13 @@
 use std::collections::BTreeSet;
 
 use lookback_case_format::program::Action;
+use lookback_machine::goal::fields::{NEVER_SENT, is_never_sent};
+use lookback_machine::step::merged;
 use lookback_protocol::shape::{self, Kind, Member, Shape};
 use serde_json::{Value, json};
 
 use super::{SEED, SMALL_DATA};
 use crate::ProgramPlan;
-use lookback_machine::goal::fields::{NEVER_SENT, is_never_sent};
-use lookback_machine::step::merged;
 
 /// The test covers the operations that have one of these in their names. Query and Scan count only on an index.
 const WORDS: [&str; 9] =
@@ -211,8 +211,8 @@ fn is_covered(operation: &str) -> bool {
     WORDS.iter().any(|word| operation.contains(word)) && !operation.contains("Replica")
 }
 
-/// The turns of a run whose programs the test draws. Every sixth turn aims at fields and is cheap to draw, so all of
-/// those are taken, and only a few of the others. The test stops as soon as it has seen everything.
+/// The turns of a run whose programs the test generates. Every sixth turn aims at fields and is cheap to generate, so
+/// all of those are taken, and only a few of the others. The test stops as soon as it has seen everything.
 fn sampled_turns() -> impl Iterator<Item = u64> {
     (0..2_000).filter(|turn| {
         let aims_at_fields = turn % 6 == 2;

@@ -1,15 +1,15 @@
-//! Programs reach every [`Goal`], and prefer the *open* ones, which no earlier program has reached. A run draws one
+//! Programs reach every [`Goal`], and prefer the *open* ones, which no earlier program has reached. A run generates one
 //! program in each *turn*.
 
 use std::collections::BTreeSet;
 
 use lookback_case_format::case::fault::Fault;
 use lookback_case_format::program::Action;
+use lookback_machine::{Api, Feature, Goal, GoalGroup};
 use serde_json::Value;
 
 use super::{FULL_DATA, SEED, SMALL_DATA};
 use crate::ProgramPlan;
-use lookback_machine::{Api, Feature, Goal, GoalGroup};
 
 const FAULTS: [Fault; 6] =
     [Fault::CleanStop, Fault::Kill, Fault::LostResponse, Fault::Disconnect, Fault::Duplicate, Fault::LostRequest];

@@ -6,10 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use lookback_case_format::program::Action;
 use lookback_client::Operation as Api;
 use lookback_findings::json::Json;
+use lookback_machine::{Feature, Path, Script};
 use serde_json::Value;
 
 use crate::OrdinaryPlan;
-use lookback_machine::{Feature, Path, Script};
 
 /// The most steps that the programs of a seed may have together. The cost of the promises follows from it.
 const STEP_COUNT_MAX: usize = 13_000;

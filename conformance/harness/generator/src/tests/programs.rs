@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 
 use lookback_case_format::case::fault::Fault;
 use lookback_case_format::case::load;
+use lookback_machine::write::LARGE;
+use lookback_machine::{Feature, Path};
 use proptest::prelude::*;
 use serde_json::Value;
 
 use super::{FULL_DATA, SEED, SMALL_DATA};
 use crate::{ProgramPlan, fixed_scripts};
-use lookback_machine::write::LARGE;
-use lookback_machine::{Feature, Path};
 
 const MEBIBYTE: usize = 1 << 20;
 

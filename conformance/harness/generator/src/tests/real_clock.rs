@@ -1,15 +1,15 @@
 //! On a real clock, a program keeps within its time, and demands no more than it has waited for.
 
-use serde_json::json;
-
-use super::{SEED, SMALL_DATA, machine_after};
-use crate::ProgramPlan;
 use lookback_machine::Feature;
 use lookback_machine::operation::Operation::{self, Await, SaveInstant, Wait};
 use lookback_machine::operation::RestoreSource;
 use lookback_machine::sample::{TABLE, key, put};
 use lookback_machine::state::MachineState;
 use lookback_machine::time::{INSTANT_S, LAG_WAIT_S, NO_LAG_WAIT_S};
+use serde_json::json;
+
+use super::{SEED, SMALL_DATA, machine_after};
+use crate::ProgramPlan;
 
 const FIRST_INSTANT: RestoreSource = RestoreSource::Instant { table: TABLE, instant: 0 };
 

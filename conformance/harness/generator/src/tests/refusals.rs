@@ -2,8 +2,6 @@
 //! machine sends such a request only if the obstacle exists in its state, and then demands the right error.
 
 use lookback_findings::json::Json;
-
-use super::machine_after;
 use lookback_machine::operation::Operation::{self, CreateBackup, SaveInstant, Wait};
 use lookback_machine::operation::RestoreSource;
 use lookback_machine::refusal::{Obstacle, PlannedRefusal};
@@ -11,6 +9,8 @@ use lookback_machine::sample::TABLE;
 use lookback_machine::state::MachineState;
 use lookback_machine::time::DAY_S;
 use lookback_machine::{Api, Feature};
+
+use super::machine_after;
 
 /// The error that a restore with an obstacle has to get after some operations. `None` if the state lacks that obstacle.
 fn error_of_restore(earlier: &[Operation], source: RestoreSource, obstacle: Obstacle) -> Option<String> {

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use lookback_findings::finding::{Got, Tier};
-use lookback_findings::verdict::trail::TrailJob;
+use lookback_findings::verdict::check_log::LoggedJob;
 use lookback_gate::baseline::table::{BaselineRow, Loss};
 
 use super::results::CheckedResult;
@@ -21,7 +21,7 @@ fn wrong_count(checked: &CheckedResult<RunDefect>) -> Option<&RunDefect> {
 }
 
 /// Notes in each result of a job what the job has lost. Its own count tells that only if its items are not compared.
-pub(super) fn note_loss(job: &TrailJob, checks: &mut BTreeMap<CheckId, CheckedResult<RunDefect>>) {
+pub(super) fn note_loss(job: &LoggedJob, checks: &mut BTreeMap<CheckId, CheckedResult<RunDefect>>) {
     let steps = Vec::from_iter(job.steps.iter().map(CheckId::of_step));
     let losses = steps.iter().filter_map(|id| checks.get(id)).map(|checked| {
         let counted = match wrong_count(checked).filter(|_| !job.is_compared) {

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use lookback_findings::finding::{Finding, Got, Place, ReadBy, Reply, StepKind, Tier, Wanted, mask_volatile};
-use lookback_findings::verdict::trail::{Trail, TrailExchange};
+use lookback_findings::verdict::check_log::{CheckLog, LoggedExchange};
 use lookback_gate::baseline::table::{Address, BaselineRow, Damage};
 use serde_json::Value;
 
@@ -41,10 +41,10 @@ pub fn is_selective(request: &str) -> bool {
 
 /// Whether wrong items only repeat an earlier defect: they were wrong before the path of their step got them, or the
 /// step expects what earlier responses have had.
-fn is_derived(finding: &Finding, trail: &Trail) -> bool {
+fn is_derived(finding: &Finding, check_log: &CheckLog) -> bool {
     let (blamed, position) = (finding.blamed, &finding.step.position);
     let is_other = |own| blamed.is_live_table() || blamed.path().is_some_and(|it| it != own);
-    trail.paths.get(position).copied().is_some_and(is_other) || trail.relative_steps.contains(position)
+    check_log.paths.get(position).copied().is_some_and(is_other) || check_log.relative_steps.contains(position)
 }
 
 /// Adds each place at which a finding is wrong.
@@ -52,10 +52,10 @@ pub(super) fn add(
     checked: &mut CheckedResult<RunDefect>,
     finding: &Arc<Finding>,
     tier: Tier,
-    trail: &Trail,
+    check_log: &CheckLog,
     is_incidental: bool,
 ) {
-    let exchange = trail.exchanges.get(&finding.step.position);
+    let exchange = check_log.exchanges.get(&finding.step.position);
     let defect = |part| RunDefect {
         finding: finding.clone(),
         part,
@@ -71,7 +71,7 @@ pub(super) fn add(
         if !address.is_empty() {
             address.insert(0, ITEMS.to_owned());
         }
-        let row = match is_derived(finding, trail) {
+        let row = match is_derived(finding, check_log) {
             true => BaselineRow::Derived,
             false => of_item(ITEM_DEPTH, part.damage),
         };
@@ -115,7 +115,7 @@ fn numbered(address: &[String], number: usize) -> Address {
 }
 
 /// Whatever read shows the loss of a path, those are items that a recovery had to bring back.
-fn is_of_result_set(finding: &Finding, exchange: Option<&TrailExchange>) -> bool {
+fn is_of_result_set(finding: &Finding, exchange: Option<&LoggedExchange>) -> bool {
     match (&finding.place, &finding.step.kind) {
         _ if finding.recovery_path().is_some() => false,
         (Place::Read(read), _) => matches!(read.by, ReadBy::Query | ReadBy::ParallelScan),
@@ -125,7 +125,7 @@ fn is_of_result_set(finding: &Finding, exchange: Option<&TrailExchange>) -> bool
 }
 
 /// Whether Count only repeats what the result set shows, as far as that is known.
-fn counts_its_items(exchange: &TrailExchange) -> bool {
+fn counts_its_items(exchange: &LoggedExchange) -> bool {
     exchange.json().is_none_or(|body| {
         let items = body.get("Items").and_then(Value::as_array);
         items.is_some_and(|it| body.get("Count") == Some(&it.len().into()))

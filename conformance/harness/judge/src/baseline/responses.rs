@@ -3,7 +3,7 @@
 use lookback_case_format::pattern::difference::shortened;
 use lookback_client::Operation::DescribeExport;
 use lookback_findings::finding::{Finding, Got, Kind, Place, Shown, StepKind, Wanted, mask_volatile};
-use lookback_findings::verdict::trail::TrailExchange;
+use lookback_findings::verdict::check_log::LoggedExchange;
 use serde_json::Value;
 
 use super::CheckedRun;
@@ -45,7 +45,7 @@ impl CheckedRun {
             let exchange = exchange_at(self, wrong, finding)?;
             let body = exchange.json()?;
             // A run that could not read the files of an export has judged nothing that depends on them.
-            let value = match self.run.trail.unread_exports.is_empty() {
+            let value = match self.run.check_log.unread_exports.is_empty() {
                 true => value_at(&body, &pointer_in_response(exchange, pointer)?),
                 false => value_at(&body, pointer),
             };
@@ -65,7 +65,7 @@ impl CheckedRun {
         let pointer = finding.pointer().filter(|it| it.ends_with(TIME))?;
         let body = exchange_at(self, self, finding)?.json()?;
         let findings = self.run.failure.iter().flat_map(|it| &it.0);
-        let findings = Vec::from_iter(findings.chain(&self.run.trail.further_findings));
+        let findings = Vec::from_iter(findings.chain(&self.run.check_log.further_findings));
         let is_right = |it: &String| findings.iter().all(|wrong| wrong.pointer() != Some(it));
         let (resource, fields) = body.as_object()?.iter().next()?;
         let times = fields.as_object()?.keys().filter(|it| it.ends_with(TIME));
@@ -82,8 +82,8 @@ fn is_about_one_response(finding: &Finding) -> bool {
 }
 
 /// The exchange of `run` at the step in which the run `wrong` has sent the request of its finding.
-fn exchange_at<'r>(run: &'r CheckedRun, wrong: &CheckedRun, finding: &Finding) -> Option<&'r TrailExchange> {
-    let exchanges = &run.run.trail.exchanges;
+fn exchange_at<'r>(run: &'r CheckedRun, wrong: &CheckedRun, finding: &Finding) -> Option<&'r LoggedExchange> {
+    let exchanges = &run.run.check_log.exchanges;
     let step = &finding.step;
     let has_one_request = matches!(step.kind, StepKind::Call(_) | StepKind::Table);
     if has_one_request && step.index.is_some() {
@@ -92,7 +92,7 @@ fn exchange_at<'r>(run: &'r CheckedRun, wrong: &CheckedRun, finding: &Finding) -
     // A finding keeps only the start of a long request.
     let request = finding.request.as_deref()?;
     let start = request.get(..request.floor_char_boundary(REQUEST_BYTES_MAX))?;
-    let mut of_wrong = wrong.run.trail.exchanges.iter();
+    let mut of_wrong = wrong.run.check_log.exchanges.iter();
     let (position, _) = of_wrong.find(|(_, it)| it.request_text().starts_with(start))?;
     let exchange = exchanges.get(position)?;
     request.starts_with(exchange.operation.name()).then_some(exchange)
@@ -100,7 +100,7 @@ fn exchange_at<'r>(run: &'r CheckedRun, wrong: &CheckedRun, finding: &Finding) -
 
 /// Where the field of a finding is in the response of its step. A step that reads an export judges a document, of which
 /// only the member `description` is in that response. `None` for the other members, which come from the files.
-fn pointer_in_response(exchange: &TrailExchange, pointer: &str) -> Option<String> {
+fn pointer_in_response(exchange: &LoggedExchange, pointer: &str) -> Option<String> {
     if exchange.operation != DescribeExport || pointer.starts_with(EXPORT_DESCRIPTION) {
         return Some(pointer.to_owned());
     }
@@ -109,7 +109,7 @@ fn pointer_in_response(exchange: &TrailExchange, pointer: &str) -> Option<String
 
 /// The field of a successful response at `pointer`, or else the whole response. `None` if there was no
 /// response.
-fn response_text(exchange: &TrailExchange, pointer: Option<&str>) -> Option<String> {
+fn response_text(exchange: &LoggedExchange, pointer: Option<&str>) -> Option<String> {
     let (status, raw_body) = exchange.response.as_ref()?;
     let json = exchange.json();
     if *status == 200

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use lookback_findings::finding::{Aspect, ReadBy, Tier};
-use lookback_findings::verdict::trail::{CheckId, CheckSubject, SentRequests};
+use lookback_findings::verdict::check_log::{CheckId, CheckSubject, SentRequests};
 use lookback_gate::baseline::{Badness, BaselineStanding, table};
 
 pub type CheckedResult<D> = table::Checked<Tier, D>;

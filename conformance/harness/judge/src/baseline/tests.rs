@@ -2,12 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use lookback_client::Operation;
-use lookback_client::{Answer, RawAnswer};
+use lookback_client::{Answer, Operation, RawAnswer};
 use lookback_findings::equality::key_text;
 use lookback_findings::finding::{Blamed, Findings, Got, Place, Read, ReadBy, RecoveryPath, StepId, StepKind, Wanted};
-use lookback_findings::verdict::Trail;
-use lookback_findings::verdict::trail::TrailJob;
+use lookback_findings::verdict::CheckLog;
+use lookback_findings::verdict::check_log::LoggedJob;
 use lookback_gate::baseline::BaselineStanding;
 use serde_json::{Value, json};
 
@@ -17,19 +16,19 @@ use crate::judge::response;
 
 const BACKUP: Blamed = Blamed::Path(RecoveryPath::Backup);
 
-/// A run with these steps, each with its findings. `edit` changes its trail.
-fn run_of(steps: Vec<(StepKind, Vec<Finding>)>, edit: impl FnOnce(&mut Trail)) -> CheckedRun {
-    let (mut trail, mut all) = (Trail::default(), Vec::new());
+/// A run with these steps, each with its findings. `edit` changes its check log.
+fn run_of(steps: Vec<(StepKind, Vec<Finding>)>, edit: impl FnOnce(&mut CheckLog)) -> CheckedRun {
+    let (mut check_log, mut all) = (CheckLog::default(), Vec::new());
     for (index, (kind, findings)) in steps.into_iter().enumerate() {
         let step = StepId { position: format!("steps/{index}"), index: Some(index), label: String::new(), kind };
-        trail.note(CheckId::of_step(&step.position), BTreeSet::new());
+        check_log.note(CheckId::of_step(&step.position), BTreeSet::new());
         all.extend(Findings(findings).in_step(&step).0);
     }
-    trail.note_findings(&all);
-    edit(&mut trail);
+    check_log.note_findings(&all);
+    edit(&mut check_log);
     let failure = Some(Findings(all)).filter(|it| !it.0.is_empty());
     let verdict = failure.as_ref().map_or(Verdict::Pass, |_| Verdict::Fail);
-    CheckedRun::new(CaseResult { failure, trail, ..CaseResult::new("own/a", verdict, None) })
+    CheckedRun::new(CaseResult { failure, check_log, ..CaseResult::new("own/a", verdict, None) })
 }
 
 fn run(kind: StepKind, findings: Vec<Finding>) -> CheckedRun {
@@ -109,9 +108,9 @@ fn other_wrong_items_are_reported_and_blame_plays_no_part() {
 #[test]
 fn a_repaired_path_may_uncover_what_its_source_has_wrong() {
     let restored = |found, blamed| {
-        run_of(vec![items(found, blamed)], |trail| {
+        run_of(vec![items(found, blamed)], |check_log| {
             let path = RecoveryPath::Backup;
-            trail.paths.insert("steps/0".to_owned(), path);
+            check_log.paths.insert("steps/0".to_owned(), path);
         })
     };
     let passes_on = restored("a1 b1", Blamed::LiveTable);
@@ -145,10 +144,10 @@ fn a_query_is_compared_only_after_scans_that_agree() {
         let (kind, mut findings) = items(scanned, BACKUP);
         let (_, of_query) = items(queried, Blamed::LiveTable);
         findings.extend(of_query.into_iter().map(|it| Finding { place: Place::Read(query.clone()), ..it }));
-        run_of(vec![(kind, findings)], |trail| {
+        run_of(vec![(kind, findings)], |check_log| {
             let id =
                 CheckId { position: "steps/0".to_owned(), subject: CheckSubject::of_read(&query, Default::default()) };
-            trail.note(id, BTreeSet::new());
+            check_log.note(id, BTreeSet::new());
         })
     };
     let baseline = run("a2 b1 c1", "a1 b1 c1");
@@ -160,16 +159,16 @@ fn a_query_is_compared_only_after_scans_that_agree() {
 fn what_the_baseline_has_not_checked_is_not_right() {
     let change = read("a1 b1", BACKUP);
     let unreached = run_of(Vec::new(), |_| {});
-    let withdrawn = run_of(vec![items("a1 b1 c1", BACKUP)], |trail| {
-        trail.checks.values_mut().for_each(|it| it.has_findings = true);
+    let withdrawn = run_of(vec![items("a1 b1 c1", BACKUP)], |check_log| {
+        check_log.checks.values_mut().for_each(|it| it.has_findings = true);
     });
     let without_indexes = run_of(vec![items("a1 b1 c1", BACKUP)], |it| it.omitted_indexes.push("local-indexes"));
     for baseline in [unreached, withdrawn, without_indexes] {
         assert_eq!(standings(&baseline, &change), [BaselineStanding::NewlyVisible]);
     }
-    let with_rejected_write = run_of(vec![items("a1 b1 c1", BACKUP)], |trail| {
+    let with_rejected_write = run_of(vec![items("a1 b1 c1", BACKUP)], |check_log| {
         let key = key_text(&json!({ "pk": { "S": "c" } }));
-        trail.checks.values_mut().for_each(|it| it.unchecked_keys = [key.clone()].into());
+        check_log.checks.values_mut().for_each(|it| it.unchecked_keys = [key.clone()].into());
     });
     assert_eq!(standings(&with_rejected_write, &change), []);
     assert!(is_worse(&with_rejected_write, &read("a1 c1", BACKUP)));
@@ -178,9 +177,9 @@ fn what_the_baseline_has_not_checked_is_not_right() {
 #[test]
 fn a_relation_holds_only_in_responses_that_the_baseline_has_got() {
     let run = |has_succeeded: bool, is_broken: bool| {
-        run_of(vec![items("a1 b1 c1", BACKUP)], |trail| {
-            trail.calls.note(Operation::Scan, "steps/0".to_owned(), has_succeeded);
-            trail.further_findings.extend(is_broken.then(|| Finding {
+        run_of(vec![items("a1 b1 c1", BACKUP)], |check_log| {
+            check_log.calls.note(Operation::Scan, "steps/0".to_owned(), has_succeeded);
+            check_log.further_findings.extend(is_broken.then(|| Finding {
                 step: StepId::of_any_call("steps/any", Operation::Scan),
                 ..Finding::at("/Count", Wanted::Absent, Got::Nothing)
             }));
@@ -197,9 +196,9 @@ fn a_job_that_completes_without_its_items_is_no_better_than_one_that_fails() {
         let steps = [response_of(&expectation, 200, &description)].into_iter();
         let steps = Vec::from_iter(steps.chain(found.map(|it| items(it, BACKUP))));
         let positions = Vec::from_iter((0..steps.len()).map(|it| format!("steps/{it}")));
-        run_of(steps, |trail| {
-            trail.blocking_steps.extend(found.is_none().then(|| "steps/0".to_owned()));
-            trail.jobs.push(TrailJob { steps: positions, ..TrailJob::default() });
+        run_of(steps, |check_log| {
+            check_log.blocking_steps.extend(found.is_none().then(|| "steps/0".to_owned()));
+            check_log.jobs.push(LoggedJob { steps: positions, ..LoggedJob::default() });
         })
     };
     let completed = |found| job(json!({ "Status": "COMPLETED", "Format": "ION" }), Some(found));
@@ -215,9 +214,9 @@ fn a_job_that_admits_its_loss_is_no_worse_than_one_that_completes_with_it() {
     let expectation = json!({ "body": { "Status": "COMPLETED" } });
     let job = |found, status| {
         let steps = vec![items(found, BACKUP), response_of(&expectation, 200, &json!({ "Status": status }))];
-        run_of(steps, |trail| {
+        run_of(steps, |check_log| {
             let steps = vec!["steps/0".to_owned(), "steps/1".to_owned()];
-            trail.jobs.push(TrailJob { steps, is_compared: true, ..TrailJob::default() });
+            check_log.jobs.push(LoggedJob { steps, is_compared: true, ..LoggedJob::default() });
         })
     };
     for (baseline, change, is_expected_worse) in
@@ -290,9 +289,9 @@ fn a_server_error_is_no_rejection() {
 #[test]
 fn an_export_that_cannot_be_read_is_not_right_about_its_format() {
     let export = |findings, is_unread: bool| {
-        run_of(vec![(StepKind::Export, findings)], |trail| {
+        run_of(vec![(StepKind::Export, findings)], |check_log| {
             let position = is_unread.then(|| "steps/0".to_owned());
-            trail.unread_exports.extend(position);
+            check_log.unread_exports.extend(position);
         })
     };
     let as_json = Finding::at("", Wanted::ReadableFiles, Got::OtherFormat);

@@ -1,7 +1,7 @@
 //! Blames an export that is compared with a pattern, or with what earlier steps have read.
 //!
-//! Such a step does not say what the live table had to hold, so no control can acquit the path. A path is blamed only
-//! if the live table was what the writes had asked for.
+//! Such a step does not say what the live table had to hold, so no source scan can acquit the path. A path is blamed
+//! only if the live table was what the writes had asked for.
 
 use lookback_case_format::bind::Bindings;
 use lookback_case_format::program::{Action, Program};
@@ -11,8 +11,8 @@ use lookback_findings::json::Json;
 use serde_json::Value;
 
 use crate::judge::wrong::{ComparedItems, FoundItem};
-use crate::transcript::writes::KeyEffect;
-use crate::transcript::{CopySource, State, Transcript};
+use crate::tracker::writes::KeyEffect;
+use crate::tracker::{CopySource, State, TableTracker};
 
 /// The items or records that an earlier step has read from a copy or an export.
 pub struct EarlierRead<'t> {
@@ -23,17 +23,17 @@ pub struct EarlierRead<'t> {
 
 /// What the top-level steps before `index` have bound.
 pub fn earlier_reads<'t>(
-    transcript: &'t Transcript,
+    tracker: &'t TableTracker,
     program: &Program,
     index: usize,
     bindings: &Bindings,
 ) -> Vec<EarlierRead<'t>> {
     let reads = program.steps.iter().take(index).filter_map(|step| {
         let (source, bind) = match step {
-            Action::Export(it) => (transcript.source_of_export(&bindings.string(&it.export).ok()?), &it.bind),
+            Action::Export(it) => (tracker.source_of_export(&bindings.string(&it.export).ok()?), &it.bind),
             Action::Call(it) => {
                 let table = bindings.string(it.input.text("TableName")?).ok()?;
-                (transcript.source_of(transcript.state_of(&table)?), &it.bind)
+                (tracker.source_of(tracker.state_of(&table)?), &it.bind)
             }
             _ => return None,
         };
@@ -46,16 +46,16 @@ pub fn earlier_reads<'t>(
 
 /// What a key held in a state; `None` if that is not known, or if the Scan was wrong, as that of an earlier step may be
 /// too.
-fn item<'t>(transcript: &'t Transcript, state: State, key: &Value) -> Option<Option<&'t Value>> {
-    let control = transcript.control(state).ok()??;
-    let is_repeated = control.entry(key).is_some_and(|it| it.len() > 1);
-    control.item(key).filter(|_| !is_repeated && !control.hides_items())
+fn item<'t>(tracker: &'t TableTracker, state: State, key: &Value) -> Option<Option<&'t Value>> {
+    let source_scan = tracker.source_scan(state).ok()??;
+    let is_repeated = source_scan.entry(key).is_some_and(|it| it.len() > 1);
+    source_scan.item(key).filter(|_| !is_repeated && !source_scan.hides_items())
 }
 
 /// Whether a key held what its last write had asked for, in every state that an export may be of.
-fn is_right(transcript: &Transcript, source: &CopySource, key: &Value) -> bool {
+fn is_right(tracker: &TableTracker, source: &CopySource, key: &Value) -> bool {
     let mut states = source.states.iter().chain(&source.since);
-    let is_right_in = |state: &State| match (transcript.effect(*state, key), item(transcript, *state, key)) {
+    let is_right_in = |state: &State| match (tracker.effect(*state, key), item(tracker, *state, key)) {
         (KeyEffect::Item(written), Some(shown)) => are_equal(Some(written), shown),
         (KeyEffect::Absent, Some(None)) => true,
         _ => false,
@@ -64,8 +64,8 @@ fn is_right(transcript: &Transcript, source: &CopySource, key: &Value) -> bool {
 }
 
 /// Leaves the items or records that do not match a pattern unjudged, unless the live table was right.
-pub fn of_pattern(transcript: Option<&Transcript>, arn: &str, findings: &mut Findings) {
-    if transcript.is_some_and(|it| has_right_source(it, arn)) {
+pub fn of_pattern(tracker: Option<&TableTracker>, arn: &str, findings: &mut Findings) {
+    if tracker.is_some_and(|it| has_right_source(it, arn)) {
         return;
     }
     for finding in &mut findings.0 {
@@ -76,18 +76,18 @@ pub fn of_pattern(transcript: Option<&Transcript>, arn: &str, findings: &mut Fin
 }
 
 /// Whether the table of an export is known to have been right in every key.
-fn has_right_source(transcript: &Transcript, arn: &str) -> bool {
-    let Some(source) = transcript.source_of_export(arn) else {
+fn has_right_source(tracker: &TableTracker, arn: &str) -> bool {
+    let Some(source) = tracker.source_of_export(arn) else {
         return false;
     };
     let mut states = source.states.iter().chain(&source.since).peekable();
     let is_right_in = |state: &State| {
-        let Ok(Some(control)) = transcript.control(*state) else {
+        let Ok(Some(source_scan)) = tracker.source_scan(*state) else {
             return false;
         };
-        let written = transcript.keys(*state, &Vec::new).into_values();
-        let mut keys = written.chain(control.keys());
-        keys.all(|key| is_right(transcript, source, &key))
+        let written = tracker.keys(*state, &Vec::new).into_values();
+        let mut keys = written.chain(source_scan.keys());
+        keys.all(|key| is_right(tracker, source, &key))
     };
     states.peek().is_some() && states.all(is_right_in)
 }
@@ -95,19 +95,19 @@ fn has_right_source(transcript: &Transcript, arn: &str) -> bool {
 /// Corrects the `blames` of an export whose expected items come from earlier reads. If it agrees with a right live
 /// table, the first read that does not is wrong.
 pub fn beside_earlier_reads(
-    transcript: &Transcript,
+    tracker: &TableTracker,
     arn: &str,
     reads: &[EarlierRead<'_>],
     compared: &ComparedItems,
     blames: &mut [Blamed],
 ) -> Option<Insight> {
-    let source = transcript.source_of_export(arn)?;
+    let source = tracker.source_of_export(arn)?;
     let mut insight = None;
     let wrongs = compared.wrongs.iter().zip(blames);
     for (wrong, blamed) in wrongs.filter(|(it, _)| it.found != FoundItem::Failure) {
-        let is_known = is_right(transcript, source, &wrong.key);
+        let is_known = is_right(tracker, source, &wrong.key);
         let mut reads = reads.iter();
-        *blamed = match reads.find(|it| it.differs(transcript, &wrong.key) == Some(true)) {
+        *blamed = match reads.find(|it| it.differs(tracker, &wrong.key) == Some(true)) {
             Some(read) if is_known && blamed.is_live_table() => {
                 insight.get_or_insert(Insight::EarlierRead(read.label.clone()));
                 Blamed::Path(read.source.path)
@@ -121,14 +121,14 @@ pub fn beside_earlier_reads(
 
 impl EarlierRead<'_> {
     /// Whether it has a key in another way than its source had it in any of its states; `None` if that is not known.
-    fn differs(&self, transcript: &Transcript, key: &Value) -> Option<bool> {
+    fn differs(&self, tracker: &TableTracker, key: &Value) -> Option<bool> {
         let source = self.source;
         let mut list = self.list.iter();
         let found = list.find(|it| has(key, source.since.and(it.get("keys")).unwrap_or(it)));
-        let before = source.since.map_or(Some(None), |it| item(transcript, it, key))?;
+        let before = source.since.map_or(Some(None), |it| item(tracker, it, key))?;
         let mut agrees = false;
         for state in &source.states {
-            let [old, new] = source.filter.images([before, item(transcript, *state, key)?]);
+            let [old, new] = source.filter.images([before, item(tracker, *state, key)?]);
             let (old, new) = (old.as_ref(), new.as_ref());
             agrees |= match found.filter(|_| source.since.is_some()) {
                 Some(record) => {

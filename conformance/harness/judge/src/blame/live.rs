@@ -15,33 +15,33 @@ use serde_json::Value;
 use super::source::{findings_of_source, wrong_item};
 use crate::judge::generated::{format_brief, repetition};
 use crate::judge::wrong::Wrong;
-use crate::transcript::control::Control;
-use crate::transcript::readings::Reading;
-use crate::transcript::{State, Transcript, key_of};
+use crate::tracker::readings::Reading;
+use crate::tracker::source_scan::SourceScan;
+use crate::tracker::{State, TableTracker, key_of};
 
 /// What the latest reading has shown for a key after the write with this number.
 type Shown<'t> = BTreeMap<(Canonical, usize), Option<&'t Value>>;
 
 /// The findings of the first wrong reading of a live table.
-pub fn wrong_reading(transcript: &Transcript) -> Option<Findings> {
+pub fn wrong_reading(tracker: &TableTracker) -> Option<Findings> {
     // After a fault, a write may take effect at any time, or never.
-    if transcript.has_faults {
+    if tracker.has_faults {
         return None;
     }
-    let mut tables = transcript.tables();
+    let mut tables = tracker.tables();
     tables.find_map(|(latest, table)| {
         if table.source.is_some() || table.is_volatile {
             return None;
         }
-        let (control, wrongs) = first_wrong_control(transcript, latest, &table.key_names())?;
-        let mut readings = latest.and_earlier().flat_map(|it| transcript.readings(it));
+        let (source_scan, wrongs) = first_wrong_scan(tracker, latest, &table.key_names())?;
+        let mut readings = latest.and_earlier().flat_map(|it| tracker.readings(it));
         let step = match readings.find_map(|it| it.handed_to.as_ref()) {
             Some((_, step)) => step.clone(),
             None => StepId::of_any_call(StepId::AT_ANY_STEP, Scan),
         };
         let step = StepId { label: "items of the source".to_owned(), ..step };
-        let blamed = path_of_shared_write(transcript, &wrongs).map_or(Blamed::LiveTable, Blamed::Path);
-        let mut findings = findings_of_source(step, control, wrongs, blamed, None);
+        let blamed = path_of_shared_write(tracker, &wrongs).map_or(Blamed::LiveTable, Blamed::Path);
+        let mut findings = findings_of_source(step, source_scan, wrongs, blamed, None);
         // The paths were compared all the same.
         findings.0.retain(|it| it.kind != Kind::NotCompared);
         Some(findings)
@@ -50,31 +50,31 @@ pub fn wrong_reading(transcript: &Transcript) -> Option<Findings> {
 
 /// The path of a copy to which all these keys were written. Its writes have then reached the table that it was made
 /// from.
-fn path_of_shared_write(transcript: &Transcript, wrongs: &[Wrong]) -> Option<RecoveryPath> {
-    transcript.tables().find_map(|(latest, table)| {
-        let has_all = wrongs.iter().all(|it| transcript.is_written(latest, &it.key));
+fn path_of_shared_write(tracker: &TableTracker, wrongs: &[Wrong]) -> Option<RecoveryPath> {
+    tracker.tables().find_map(|(latest, table)| {
+        let has_all = wrongs.iter().all(|it| tracker.is_written(latest, &it.key));
         table.source.as_ref().filter(|_| has_all).map(|it| it.path)
     })
 }
 
-/// The earliest control of a table that has wrong items, with those.
-fn first_wrong_control<'t>(
-    transcript: &'t Transcript,
+/// The earliest source scan of a table that has wrong items, with those.
+fn first_wrong_scan<'t>(
+    tracker: &'t TableTracker,
     latest: State,
     key_names: &[String],
-) -> Option<(&'t Control, Vec<Wrong>)> {
+) -> Option<(&'t SourceScan, Vec<Wrong>)> {
     let mut shown = Shown::new();
     let mut earliest = None;
     for state in latest.and_earlier() {
-        let readings = transcript.readings(state).iter().rev();
-        let mut controls = Vec::from_iter(readings.filter_map(Reading::scanned));
+        let readings = tracker.readings(state).iter().rev();
+        let mut source_scans = Vec::from_iter(readings.filter_map(Reading::scanned));
         // Most readings repeat the one before, and share its memory.
-        controls.dedup_by(|one, next| std::ptr::eq(*one, *next));
-        for control in controls {
-            let mut wrongs = flaws_of_scan(control, key_names);
-            wrongs.extend(wrong_values(transcript, state, control, &mut shown));
+        source_scans.dedup_by(|one, next| std::ptr::eq(*one, *next));
+        for source_scan in source_scans {
+            let mut wrongs = flaws_of_scan(source_scan, key_names);
+            wrongs.extend(wrong_values(tracker, state, source_scan, &mut shown));
             if !wrongs.is_empty() {
-                earliest = Some((control, wrongs));
+                earliest = Some((source_scan, wrongs));
             }
         }
     }
@@ -82,10 +82,10 @@ fn first_wrong_control<'t>(
 }
 
 /// The items that a Scan has hidden or repeated.
-fn flaws_of_scan(control: &Control, key_names: &[String]) -> Vec<Wrong> {
-    let hidden = control.hidden_items.iter();
+fn flaws_of_scan(source_scan: &SourceScan, key_names: &[String]) -> Vec<Wrong> {
+    let hidden = source_scan.hidden_items.iter();
     let hidden = hidden.filter_map(|item| wrong_item(key_of(key_names, item)?, Some(item), None));
-    let repeated = control.repeated_keys().map(|key| {
+    let repeated = source_scan.repeated_keys().map(|key| {
         let (mismatch, (wanted, got)) = repetition(&format!("the item {}", format_brief(&key)));
         let wrong = Wrong::of_read(mismatch, Wanted::Words(wanted), got);
         Wrong { key, ..wrong }
@@ -93,18 +93,18 @@ fn flaws_of_scan(control: &Control, key_names: &[String]) -> Vec<Wrong> {
     hidden.chain(repeated).collect()
 }
 
-/// The keys that hold something else in a control than they must. `shown` has what the later controls hold.
+/// The keys that hold something else in a source scan than they must. `shown` has what the later source scans hold.
 fn wrong_values<'t>(
-    transcript: &'t Transcript,
+    tracker: &'t TableTracker,
     state: State,
-    control: &'t Control,
+    source_scan: &'t SourceScan,
     shown: &mut Shown<'t>,
 ) -> Vec<Wrong> {
-    let mut keys = transcript.keys(state, &Vec::new);
-    keys.extend(control.keys().map(|it| (canonical_item(&it), it)));
+    let mut keys = tracker.keys(state, &Vec::new);
+    keys.extend(source_scan.keys().map(|it| (canonical_item(&it), it)));
     let wrongs = keys.into_iter().filter_map(|(id, key)| {
-        let found = control.item(&key)?;
-        let (write_number, promised) = transcript.promise(state, &key);
+        let found = source_scan.item(&key)?;
+        let (write_number, promised) = tracker.promise(state, &key);
         let expected = promised.unwrap_or_else(|| *shown.entry((id, write_number)).or_insert(found));
         match are_equal(expected, found) {
             true => None,

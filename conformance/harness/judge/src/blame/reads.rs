@@ -9,7 +9,7 @@ use lookback_findings::finding::Blamed;
 
 use super::of_live_table;
 use crate::judge::wrong::{ComparedItems, FoundItem, Wrong};
-use crate::transcript::{State, Transcript};
+use crate::tracker::{State, TableTracker};
 
 /// The stand-ins, the cheapest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,7 +24,7 @@ pub enum StandIn {
 
 /// The wrong items of a read, and those of its repetitions.
 pub struct Repeated<'a> {
-    /// The table that was read; `None` if the transcript does not know it.
+    /// The table that was read; `None` if the tracker does not know it.
     pub state: Option<State>,
     found: &'a [ComparedItems],
     /// Whether a wrong item cannot have come with the items of the copy, so that [`StandIn::Refilled`] can explain it.
@@ -92,13 +92,13 @@ impl<'a> Repeated<'a> {
     }
 
     /// For each comparison, whose fault each of its wrong items is.
-    pub fn blames(&self, transcript: Option<&Transcript>) -> Vec<Vec<Blamed>> {
+    pub fn blames(&self, tracker: Option<&TableTracker>) -> Vec<Vec<Blamed>> {
         let mut blames = self.wrongs().map(|(position, wrong)| {
-            let Some((transcript, state)) = transcript.zip(self.state) else {
+            let Some((tracker, state)) = tracker.zip(self.state) else {
                 return Blamed::Unjudged;
             };
-            let live = || of_live_table(transcript, state, &wrong.key);
-            if transcript.source_of(state).is_none() {
+            let live = || of_live_table(tracker, state, &wrong.key);
+            if tracker.source_of(state).is_none() {
                 return match live() {
                     Blamed::LiveTable => Blamed::Step,
                     blamed => blamed,

@@ -13,10 +13,10 @@ use super::reads::{Repeated, StandIn};
 use super::trace::{BlamedRead, blames};
 use super::*;
 use crate::judge::listed::{ListedItems, compare_records};
-use crate::transcript::KnownItems;
-use crate::transcript::control::Control;
-use crate::transcript::evidence::TableEvidence;
-use crate::transcript::readings::Lack;
+use crate::tracker::KnownItems;
+use crate::tracker::evidence::TableEvidence;
+use crate::tracker::readings::Lack;
+use crate::tracker::source_scan::SourceScan;
 
 fn items(text: &str) -> Vec<Value> {
     let items = text.split_whitespace().map(|it| {
@@ -35,20 +35,20 @@ pub fn compared(expected: &str, found: &str) -> ComparedItems {
 }
 
 /// `SCANNED | FOUND BY KEY`, where `?` says that keys could not be looked up.
-fn control(text: &str) -> Option<Arc<Control>> {
+fn source_scan(text: &str) -> Option<Arc<SourceScan>> {
     let (scanned, by_key) = text.split_once('|').unwrap_or((text, ""));
-    let mut control = Control::of_scan(vec!["pk".to_owned()], Ok(items(scanned)));
-    control.has_gaps = by_key.contains('?');
-    control.add(items(&by_key.replace('?', "")), false);
-    Some(control.into())
+    let mut source_scan = SourceScan::of_scan(vec!["pk".to_owned()], Ok(items(scanned)));
+    source_scan.has_gaps = by_key.contains('?');
+    source_scan.add(items(&by_key.replace('?', "")), false);
+    Some(source_scan.into())
 }
 
-struct Run(Transcript);
+struct Run(TableTracker);
 
 impl Run {
     /// The table `t`, into which these items were put.
     fn with(written: &str) -> Self {
-        Self(Transcript::new("far", true)).call("CreateTable", table("t")).put("t", written)
+        Self(TableTracker::new("far", true)).call("CreateTable", table("t")).put("t", written)
     }
 
     fn note(mut self, evidence: TableEvidence) -> Self {
@@ -86,12 +86,12 @@ impl Run {
 
     fn shows(self, name: &str, text: &str) -> Self {
         let state = self.0.state_of(name).unwrap();
-        self.note(TableEvidence::Read(state, control(text)))
+        self.note(TableEvidence::Read(state, source_scan(text)))
     }
 
     fn twin_shows(self, name: &str, text: &str) -> Self {
         let twin = self.0.twin_of(self.0.state_of(name).unwrap());
-        self.note(TableEvidence::ReadTwin(twin, control(text)))
+        self.note(TableEvidence::ReadTwin(twin, source_scan(text)))
     }
 
     /// Backs a table up between these readings, and restores it.

@@ -1,7 +1,7 @@
 //! Finds whose fault a wrong item is, by following it back from table to table for as long as the one before had it
 //! wrong too.
 //!
-//! What a table had is known from its *control*: a reading of it before it was backed up or exported.
+//! What a table had is known from its *source scan*: a reading of it before it was backed up or exported.
 
 use std::collections::BTreeMap;
 
@@ -11,10 +11,10 @@ use serde_json::Value;
 
 use super::{explains, of_live_table, source};
 use crate::judge::wrong::{ComparedItems, FoundItem, Wrong, fails_alike};
-use crate::transcript::control::Control;
-use crate::transcript::readings::Lack;
-use crate::transcript::writes::KeyEffect;
-use crate::transcript::{CopySource, KnownItems, State, Transcript};
+use crate::tracker::readings::Lack;
+use crate::tracker::source_scan::SourceScan;
+use crate::tracker::writes::KeyEffect;
+use crate::tracker::{CopySource, KnownItems, State, TableTracker};
 
 /// What a step has read.
 #[derive(Clone, Copy, Debug)]
@@ -28,28 +28,28 @@ pub enum BlamedRead<'a> {
 /// Whose fault each wrong item is. [`Blamed::Step`] is the subject's own: that of its path, or of the live table that
 /// it is.
 pub fn blames(
-    transcript: &Transcript,
+    tracker: &TableTracker,
     subject: BlamedRead<'_>,
     compared: &ComparedItems,
     expected: Option<&KnownItems>,
 ) -> Result<Vec<Blamed>, Lack> {
     let (state, source) = match subject {
         BlamedRead::Table(name) => {
-            let state = transcript.state_of(name);
-            (state, state.and_then(|it| transcript.source_of(it)))
+            let state = tracker.state_of(name);
+            (state, state.and_then(|it| tracker.source_of(it)))
         }
-        BlamedRead::Export(arn) => (None, transcript.source_of_export(arn)),
+        BlamedRead::Export(arn) => (None, tracker.source_of_export(arn)),
     };
     // Where an import has brought nothing at all, a few items in a live table settle the matter.
     if let Some((state, source)) = state.zip(source)
         && is_upload(source)
-        && transcript.write_count(state) == 0
+        && tracker.write_count(state) == 0
         && compared.is_all_missing()
-        && (transcript.twin(state, true)?).is_some_and(|it| it.items().next().is_some())
+        && (tracker.twin(state, true)?).is_some_and(|it| it.items().next().is_some())
     {
         return Ok(vec![Blamed::Step; compared.wrongs.len()]);
     }
-    let mut tracer = Tracer { transcript, expected, nearest: BTreeMap::new() };
+    let mut tracer = Tracer { tracker, expected, nearest: BTreeMap::new() };
     let own = source.map_or(Blamed::LiveTable, |it| Blamed::Path(it.path));
     let blames = compared.wrongs.iter().map(|wrong| {
         let blamed = match (subject, state, source) {
@@ -96,24 +96,24 @@ impl<'a> ItemSymptom<'a> {
 }
 
 struct Tracer<'t> {
-    transcript: &'t Transcript,
+    tracker: &'t TableTracker,
     expected: Option<&'t KnownItems>,
     /// The result of [`Self::nearest`] for each list of states.
-    nearest: BTreeMap<&'t [State], Option<(State, &'t Control)>>,
+    nearest: BTreeMap<&'t [State], Option<(State, &'t SourceScan)>>,
 }
 
 impl<'t> Tracer<'t> {
     /// Whose fault it is that a table shows a symptom in a state.
     fn table(&mut self, state: State, symptom: ItemSymptom<'_>) -> Result<Blamed, Lack> {
-        let transcript = self.transcript;
-        if let Some(blamed) = source::changer(transcript, state, symptom.key)? {
+        let tracker = self.tracker;
+        if let Some(blamed) = source::changer(tracker, state, symptom.key)? {
             return Ok(blamed);
         }
-        let Some(source) = transcript.source_of(state) else {
-            return Ok(of_live_table(transcript, state, symptom.key));
+        let Some(source) = tracker.source_of(state) else {
+            return Ok(of_live_table(tracker, state, symptom.key));
         };
         let own = Blamed::Path(source.path);
-        let blamed = match is_upload(source) || transcript.is_written(state, symptom.key) {
+        let blamed = match is_upload(source) || tracker.is_written(state, symptom.key) {
             true => own,
             false => self.source(source, Some(state), symptom)?,
         };
@@ -123,37 +123,35 @@ impl<'t> Tracer<'t> {
         if let Some(blamed) = self.expiry(state, symptom)? {
             return Ok(blamed);
         }
-        if symptom.found.is_empty() && source::has_hit_live_table(transcript, transcript.deletions_in(state)) {
+        if symptom.found.is_empty() && source::has_hit_live_table(tracker, tracker.deletions_in(state)) {
             return Ok(Blamed::LiveTable);
         }
         // A write to one key may damage another.
-        let needs_twin = is_upload(source) || transcript.write_count(state) > 0;
+        let needs_twin = is_upload(source) || tracker.write_count(state) > 0;
         if !needs_twin {
             return Ok(own);
         }
-        let twin = transcript.twin(state, false)?;
+        let twin = tracker.twin(state, false)?;
         Ok(match self.shows(twin, Some(state), symptom)? {
-            Some(true) => of_live_table(transcript, state, symptom.key),
+            Some(true) => of_live_table(tracker, state, symptom.key),
             // The write to the copy may have met a fault.
-            Some(false) if transcript.has_faults && transcript.is_written(state, symptom.key) => Blamed::Unjudged,
+            Some(false) if tracker.has_faults && tracker.is_written(state, symptom.key) => Blamed::Unjudged,
             Some(false) => own,
-            None if transcript.is_misanswered(state, symptom.key) && !symptom.found.is_empty() => {
-                Blamed::MisansweredWrite
-            }
+            None if tracker.is_misanswered(state, symptom.key) && !symptom.found.is_empty() => Blamed::MisansweredWrite,
             None => Blamed::Unjudged,
         })
     }
 
     /// Who is blamed if expiry explains why a copy that was never written to differs from its source.
     fn expiry(&mut self, state: State, symptom: ItemSymptom<'_>) -> Result<Option<Blamed>, Lack> {
-        let transcript = self.transcript;
-        let name = transcript.table(state).and_then(|it| it.expiry_attribute.as_ref());
-        let Some(name) = name.filter(|_| transcript.write_count(state) == 0) else {
+        let tracker = self.tracker;
+        let name = tracker.table(state).and_then(|it| it.expiry_attribute.as_ref());
+        let Some(name) = name.filter(|_| tracker.write_count(state) == 0) else {
             return Ok(None);
         };
         // Which item a Scan repeats may depend on the others, so the twin needs a reading of those that are left.
-        if symptom.is_repeated && transcript.control(state)?.is_some() {
-            let is_shown = self.shows(transcript.twin(state, false)?, Some(state), symptom)?;
+        if symptom.is_repeated && tracker.source_scan(state)?.is_some() {
+            let is_shown = self.shows(tracker.twin(state, false)?, Some(state), symptom)?;
             return Ok((is_shown == Some(true)).then_some(Blamed::LiveTable));
         }
         // An item that is gone after it had a wrong time to live is the fault of whoever gave it that.
@@ -161,7 +159,7 @@ impl<'t> Tracer<'t> {
         if !is_missing {
             return Ok(None);
         }
-        let item_in = |state| transcript.control(state).ok()??.item(symptom.key)?;
+        let item_in = |state| tracker.source_scan(state).ok()??.item(symptom.key)?;
         let mut earlier = state.and_earlier().skip(1);
         let Some((last_seen, item)) = earlier.find_map(|it| Some((it, item_in(it)?))) else {
             return Ok(None);
@@ -181,13 +179,13 @@ impl<'t> Tracer<'t> {
         copy: Option<State>,
         symptom: ItemSymptom<'_>,
     ) -> Result<Blamed, Lack> {
-        if !self.transcript.is_ambiguous(source) {
+        if !self.tracker.is_ambiguous(source) {
             return self.nearest_source(source, &source.states, copy, symptom);
         }
         // The case means a table whose writes agree with what it expects of this key. All of those have to lead to the
         // same blame.
         let is_wanted = symptom.expected.is_some() || symptom.found.is_empty();
-        let agrees = |state: &State| match self.transcript.effect(*state, symptom.key) {
+        let agrees = |state: &State| match self.tracker.effect(*state, symptom.key) {
             KeyEffect::Absent => !is_wanted,
             KeyEffect::Item(_) | KeyEffect::SomeItem => is_wanted,
             KeyEffect::Misanswered | KeyEffect::Unknown => true,
@@ -211,18 +209,18 @@ impl<'t> Tracer<'t> {
         copy: Option<State>,
         symptom: ItemSymptom<'_>,
     ) -> Result<Blamed, Lack> {
-        let Some((state, control)) = self.nearest(states)? else {
+        let Some((state, source_scan)) = self.nearest(states)? else {
             return Ok(Blamed::Unjudged);
         };
         if source.filter.0.is_none() || symptom.is_repeated || symptom.failure.is_some() {
-            let is_shown = self.shows(Some(control), copy, symptom)?;
+            let is_shown = self.shows(Some(source_scan), copy, symptom)?;
             let later = match is_shown {
                 Some(false) => self.later(state, symptom)?,
                 _ => None,
             };
             return later.map_or_else(|| self.passed_on(source, is_shown, state, symptom), Ok);
         }
-        let Some(live) = control.item(symptom.key) else {
+        let Some(live) = source_scan.item(symptom.key) else {
             return Ok(Blamed::Unjudged);
         };
         let [_, image] = source.filter.images([None, live]);
@@ -235,7 +233,7 @@ impl<'t> Tracer<'t> {
     fn record(&mut self, source: &'t CopySource, wrong: &Wrong) -> Result<Blamed, Lack> {
         let start = self.nearest(source.since.as_slice())?;
         let end = self.nearest(&source.states)?;
-        let live = |(state, control): (State, &'t Control)| Some((state, control.item(&wrong.key)?));
+        let live = |(state, source_scan): (State, &'t SourceScan)| Some((state, source_scan.item(&wrong.key)?));
         let (Some((start, before)), Some((end, after))) = (start.and_then(live), end.and_then(live)) else {
             return Ok(Blamed::Unjudged);
         };
@@ -259,8 +257,8 @@ impl<'t> Tracer<'t> {
                 is_old_explained && is_new_explained && !(is_old_right && is_new_right)
             }
         };
-        // The control is the first reading of its state, and the table may have changed by itself since.
-        if !is_shown && let Some(blamed) = source::changer(self.transcript, end, &wrong.key)? {
+        // The source scan is the first reading of its state, and the table may have changed by itself since.
+        if !is_shown && let Some(blamed) = source::changer(self.tracker, end, &wrong.key)? {
             return Ok(blamed);
         }
         // The table was wrong at the end of the period, or else at its start.
@@ -273,7 +271,7 @@ impl<'t> Tracer<'t> {
         self.passed_on(source, Some(is_shown), state, symptom)
     }
 
-    /// The blame for a symptom of a path, given whether the control of its source `state` shows it too.
+    /// The blame for a symptom of a path, given whether the source scan of its source `state` shows it too.
     fn passed_on(
         &mut self,
         source: &CopySource,
@@ -282,59 +280,59 @@ impl<'t> Tracer<'t> {
         symptom: ItemSymptom<'_>,
     ) -> Result<Blamed, Lack> {
         Ok(match is_shown {
-            Some(true) if self.transcript.reads_first => self.table(state, symptom)?,
+            Some(true) if self.tracker.reads_first => self.table(state, symptom)?,
             // A late reading may show what the path has done to its source.
             Some(true) | None => Blamed::Unjudged,
             Some(false) => Blamed::Path(source.path),
         })
     }
 
-    /// Who is blamed if the source has come to show a symptom after its control was read, and perhaps before the path
-    /// got it.
+    /// Who is blamed if the source has come to show a symptom after its source scan was read, and perhaps before the
+    /// path got it.
     fn later(&self, state: State, symptom: ItemSymptom<'_>) -> Result<Option<Blamed>, Lack> {
-        if self.transcript.is_unsettled(state) {
+        if self.tracker.is_unsettled(state) {
             return Err(Lack::Reading(state));
         }
-        let is_steady = self.transcript.is_stable(state);
-        for [before, after] in self.transcript.readings(state).array_windows() {
-            if is_steady && self.shows(after.control.as_deref(), None, symptom)? == Some(true) {
-                return Ok(Some(source::suspect(self.transcript, before)));
+        let is_steady = self.tracker.is_stable(state);
+        for [before, after] in self.tracker.readings(state).array_windows() {
+            if is_steady && self.shows(after.source_scan.as_deref(), None, symptom)? == Some(true) {
+                return Ok(Some(source::suspect(self.tracker, before)));
             }
         }
         Ok(None)
     }
 
-    /// Whether a control shows a symptom of the table `copy` or of an export; `None` if that is not known.
+    /// Whether a source scan shows a symptom of the table `copy` or of an export; `None` if that is not known.
     fn shows(
         &self,
-        control: Option<&Control>,
+        source_scan: Option<&SourceScan>,
         copy: Option<State>,
         symptom: ItemSymptom<'_>,
     ) -> Result<Option<bool>, Lack> {
-        let Some(control) = control else {
+        let Some(source_scan) = source_scan else {
             return Ok(None);
         };
         if let Some(got) = symptom.failure {
-            let failure = control.failure.as_ref();
+            let failure = source_scan.failure.as_ref();
             return Ok(Some(failure.is_some_and(|own| fails_alike(own, got))));
         }
         if !symptom.found.is_empty() {
-            let is_shown = symptom.found.iter().map(|found| match control.entry(found) {
+            let is_shown = symptom.found.iter().map(|found| match source_scan.entry(found) {
                 Some(entry) if symptom.is_repeated && entry.len() == 1 => Some(false),
                 Some(entry) => {
                     let mut items = entry.iter();
                     Some(items.any(|live| explains(symptom.expected, Some(found), Some(live))))
                 }
-                None => (!control.has_gaps).then_some(false),
+                None => (!source_scan.has_gaps).then_some(false),
             });
             let is_shown: Option<Vec<_>> = is_shown.collect();
             return Ok(is_shown.map(|each| !each.contains(&false)));
         }
-        Ok(match (control.find(symptom.key), copy) {
-            (None, _) => (!control.has_gaps).then_some(true),
+        Ok(match (source_scan.find(symptom.key), copy) {
+            (None, _) => (!source_scan.has_gaps).then_some(true),
             // Where the Scan of a live table lacks items too, only a lookup says whether the copy has this one.
-            (Some(live), Some(copy)) if control.hides_items() => {
-                let own = self.transcript.control(copy)?;
+            (Some(live), Some(copy)) if source_scan.hides_items() => {
+                let own = self.tracker.source_scan(copy)?;
                 let own = own.and_then(|own| own.item(symptom.key));
                 own.map(|own| explains(symptom.expected, own, live.last()))
             }
@@ -343,18 +341,18 @@ impl<'t> Tracer<'t> {
     }
 
     /// Where the service has chosen the instant, the case means the state that is nearest to what it expects.
-    fn nearest(&mut self, states: &'t [State]) -> Result<Option<(State, &'t Control)>, Lack> {
+    fn nearest(&mut self, states: &'t [State]) -> Result<Option<(State, &'t SourceScan)>, Lack> {
         if let Some(known) = self.nearest.get(states) {
             return Ok(*known);
         }
-        let mut controls = Vec::new();
+        let mut source_scans = Vec::new();
         for state in states {
-            controls.push(self.transcript.control(*state)?.map(|it| (*state, it)));
+            source_scans.push(self.tracker.source_scan(*state)?.map(|it| (*state, it)));
         }
         let expected = self.expected.filter(|_| states.len() > 1).map(KnownItems::to_vec);
-        let distance = |control: &Control| expected.as_ref().map(|it| control.distance(it));
-        let controls: Option<Vec<_>> = controls.into_iter().collect();
-        let nearest = controls.and_then(|it| it.into_iter().min_by_key(|(_, it)| distance(it)));
+        let distance = |source_scan: &SourceScan| expected.as_ref().map(|it| source_scan.distance(it));
+        let source_scans: Option<Vec<_>> = source_scans.into_iter().collect();
+        let nearest = source_scans.and_then(|it| it.into_iter().min_by_key(|(_, it)| distance(it)));
         Ok(*self.nearest.entry(states).or_insert(nearest))
     }
 }

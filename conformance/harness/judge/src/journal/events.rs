@@ -1,9 +1,9 @@
 //! Collects the calls of a journal that explain a finding. `Journal::result` attaches them to the finding as a
-//! [`Told`], from which reports print the [story](lookback_reporting::story) of the failure.
+//! [`Told`], from which reports print the [failure report](lookback_reporting::failure_report) of the failure.
 //!
-//! This module finds the failing call, and `relevance` and `feeds` the earlier ones that it depends on. A story shows
-//! only the writes of one wrong item. All writes are kept here nevertheless, because the code that reports the finding
-//! may later pick another of its wrong items as the example.
+//! This module finds the failing call, and `relevance` and `feeds` the earlier ones that it depends on. A failure
+//! report shows only the writes of one wrong item. All writes are kept here nevertheless, because the code that reports
+//! the finding may later pick another of its wrong items as the example.
 //!
 //! An [`TimelineEntry`] is a request, an upload to S3 or a restart. A *change* is an entry that is no read, and so may
 //! have changed the service.
@@ -16,11 +16,11 @@ use lookback_case_format::case::fault::Fault;
 use lookback_case_format::program::Program;
 use lookback_client::Caller;
 use lookback_client::Operation::{self, CreateTable, DeleteBackup, ListBackups};
+use lookback_findings::failure_report::{Earlier, EarlierCause, Last, ReportCalls, ReportItem, ReportWrite, Told};
 use lookback_findings::finding::{Finding, Got, StepId, StepKind, Tier, Wanted, reads_items};
 use lookback_findings::json::{Json, elements};
-use lookback_findings::story::{Earlier, EarlierCause, Last, StoryCalls, StoryItem, StoryWrite, Told};
-use lookback_reporting::story::Event;
-use lookback_reporting::story::plain::{self, TableDefinition};
+use lookback_reporting::failure_report::Event;
+use lookback_reporting::failure_report::plain::{self, TableDefinition};
 use serde_json::Value;
 
 use super::Journal;
@@ -89,7 +89,7 @@ fn told_of(
     unfiltered_max: usize,
 ) -> Option<Told> {
     let position = position_of_failing_call(&timeline.entries, finding, quoted_request)?;
-    // If a table is missing because its creation was rejected, the story ends with that rejection instead.
+    // If a table is missing because its creation was rejected, the failure report ends with that rejection instead.
     let failed_creation = position_of_failed_creation(finding, timeline.entries.get(..=position)?);
     let position = failed_creation.unwrap_or(position);
     let (earlier, from_failing) = timeline.entries.split_at(position);
@@ -112,7 +112,7 @@ fn told_of(
         remarks += &format!("({}) ", split.remark);
     }
 
-    let mut calls = StoryCalls {
+    let mut calls = ReportCalls {
         earlier: Vec::new(),
         last: last_call(timeline, finding, failing, &input, &remarks),
         requested_keys: requested_keys(&input),
@@ -182,12 +182,12 @@ impl Choice {
         !is_rejected_sibling && self.relevance.as_ref().is_none_or(|it| it.includes(change))
     }
 
-    /// Whether a story shows an entry that is no write. Of a read that was repeated, it shows the last try.
+    /// Whether a failure report shows an entry that is no write. Of a read that was repeated, it shows the last try.
     fn shows(&self, entry: &TimelineEntry<'_>, next: Option<&TimelineEntry<'_>>) -> bool {
         if entry.is_read() {
             let is_last = next.is_none_or(|it| it.step != entry.step);
             let position = entry.step.index;
-            // A story calls that by the name of its table anyway.
+            // A failure report calls that by the name of its table anyway.
             let is_arn_of_table = matches!(entry.bound[..], [(it, _)] if it.ends_with("/TableArn"));
             return is_last && !is_arn_of_table && position.is_some_and(|it| self.feeding_steps.contains(&it));
         }
@@ -198,14 +198,14 @@ impl Choice {
 }
 
 /// Adds to `calls` every earlier write, marked as relevant or not, and the other entries that the `choice` shows.
-fn add_earlier_calls(calls: &mut StoryCalls, timeline: &Timeline<'_>, earlier: &[TimelineEntry<'_>], choice: &Choice) {
+fn add_earlier_calls(calls: &mut ReportCalls, timeline: &Timeline<'_>, earlier: &[TimelineEntry<'_>], choice: &Choice) {
     let definition = match choice.is_about_billing {
         true => TableDefinition::Billing,
         false => TableDefinition::Hidden,
     };
     for (position, entry) in earlier.iter().enumerate() {
         if let Some(written) = written_by(entry) {
-            calls.earlier.push(Earlier::Write(StoryWrite {
+            calls.earlier.push(Earlier::Write(ReportWrite {
                 at_s: entry.at_s,
                 is_relevant: choice.is_relevant(entry),
                 written,
@@ -314,12 +314,12 @@ fn recovery_points_s(timeline: &Timeline<'_>, input: &Value) -> Vec<u64> {
 }
 
 /// The request or the uploaded file by which a change has written items; `None` if it has written none.
-fn written_by(change: &TimelineEntry<'_>) -> Option<StoryItem> {
+fn written_by(change: &TimelineEntry<'_>) -> Option<ReportItem> {
     if let Some(file) = change.upload {
-        return Some(StoryItem::File(Arc::clone(file)));
+        return Some(ReportItem::File(Arc::clone(file)));
     }
     let request = change.request.filter(|_| change.is_write())?;
-    Some(StoryItem::Request { request: Arc::clone(request), remarks: remarks_on_earlier_call(change) })
+    Some(ReportItem::Request { request: Arc::clone(request), remarks: remarks_on_earlier_call(change) })
 }
 
 /// What is unusual about how a call was sent: its caller and its fault, each in parentheses.
@@ -347,7 +347,7 @@ fn remark_on_owner(program: &Program, entry: &TimelineEntry<'_>) -> &'static str
 }
 
 /// The caller, the fault and the error of a call before the failing one. The failing call needs no remark on its error,
-/// which the story prints anyway.
+/// which the failure report prints anyway.
 fn remarks_on_earlier_call(entry: &TimelineEntry<'_>) -> String {
     match entry.error {
         Some(error) => format!("{}(fails with {error}) ", remarks_on_sending(entry)),
@@ -355,8 +355,8 @@ fn remarks_on_earlier_call(entry: &TimelineEntry<'_>) -> String {
     }
 }
 
-/// The last event of a story: the failing call with `input` as its body, or the reading of an export's files if those
-/// are wrong.
+/// The last event of a failure report: the failing call with `input` as its body, or the reading of an export's files
+/// if those are wrong.
 fn last_call(
     timeline: &Timeline<'_>,
     finding: &Finding,
@@ -376,8 +376,8 @@ fn last_call(
     Last::Call(shown)
 }
 
-/// Formats a request, an upload or a restart as a line of a story. Earlier writes are formatted later, when the wrong
-/// item is chosen.
+/// Formats a request, an upload or a restart as a line of a failure report. Earlier writes are formatted later, when
+/// the wrong item is chosen.
 fn event(
     timeline: &Timeline<'_>,
     entry: &TimelineEntry<'_>,

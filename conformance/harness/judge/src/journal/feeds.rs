@@ -1,5 +1,5 @@
-//! Finds the reads whose responses have fed the calls of a story. A request that is built from a wrong response may be
-//! wrong itself, which a reader can see only if the story has that response.
+//! Finds the reads whose responses have fed the calls of a failure report. A request that is built from a wrong
+//! response may be wrong itself, which a reader can see only if the failure report has that response.
 
 use std::collections::BTreeSet;
 

@@ -315,8 +315,8 @@ pub fn blocks_recovery(program: &Program, index: Option<usize>, step: &Action, f
 }
 
 /// Whether a failed read may have nothing to do with a recovery. That is so if it reads a live table. If it reads a
-/// copy, the runner decides what to blame by a *control request* to the live table. The recovery is then not blamed if
-/// that request has failed too, or has decided nothing (`Unjudged`).
+/// copy, the runner decides what to blame by a *source scan request* to the live table. The recovery is then not blamed
+/// if that request has failed too, or has decided nothing (`Unjudged`).
 fn may_be_fault_of_live_table(program: &Program, index: Option<usize>, read: &Action, finding: &Finding) -> bool {
     finding.blamed.is_live_table()
         || finding.blamed == Blamed::Unjudged
@@ -340,7 +340,7 @@ pub fn failure_up_to_step(
         && let Some(rejection) = as_blocking_rejection(program, failed_index, first)
     {
         blocking_cause = Some(words::cause(&rejection));
-        run.trail.blocking_steps.insert(rejection.step.position.clone());
+        run.check_log.blocking_steps.insert(rejection.step.position.clone());
         *first = rejection;
     }
 

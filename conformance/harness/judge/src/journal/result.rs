@@ -1,5 +1,5 @@
-//! Computes the result of a case from its journal: the verdict, the findings, and the [`Trail`] of the checks that ran.
-//! The runner calls [`Journal::result`] when the case has ended.
+//! Computes the result of a case from its journal: the verdict, the findings, and the [`CheckLog`] of the checks that
+//! ran. The runner calls [`Journal::result`] when the case has ended.
 //!
 //! Some cases only record responses, because DynamoDB's right response is not known. They give the reason in
 //! `Program::unspecified`, and can neither pass nor fail.
@@ -12,7 +12,7 @@ use lookback_case_format::recovery_paths;
 use lookback_case_format::recovery_paths::comparison;
 use lookback_findings::finding::{Finding, Findings};
 use lookback_findings::verdict::reason::ReasonKind;
-use lookback_findings::verdict::{CaseResult, Trail, Verdict};
+use lookback_findings::verdict::{CaseResult, CheckLog, Verdict};
 use lookback_findings::words::summary;
 use serde_json::Value;
 
@@ -28,17 +28,17 @@ impl Journal {
         // A case goes on after some failures, so `outcome` alone may be `Ok` although it has failed. `mismatches` has
         // those failures.
         let mismatches = Mismatches::of(self, program);
-        let mut trail = self.trail();
-        trail.blocking_steps.clone_from(&mismatches.blocking_steps);
+        let mut check_log = self.check_log();
+        check_log.blocking_steps.clone_from(&mismatches.blocking_steps);
         let outcome = mismatches.merged(program, last_step, outcome.clone());
         let outcome = with_broken_relations(self, outcome);
         if let Err(Stop::Fail(Findings(findings))) = &outcome {
-            trail.note_findings(findings);
-            note_comparisons(&mut trail, program, findings);
+            check_log.note_findings(findings);
+            note_comparisons(&mut check_log, program, findings);
         }
         // If the correct response is unknown, nothing can count as a regression, so keep only the calls.
         if program.unspecified.is_some() {
-            trail = Trail { calls: trail.calls, ..Trail::default() };
+            check_log = CheckLog { calls: check_log.calls, ..CheckLog::default() };
         }
         let mut result = match outcome {
             Ok(()) => of_completed_case(program),
@@ -49,25 +49,25 @@ impl Journal {
             assertions::cite(program, findings);
             self.attach_events(program, findings);
         }
-        assertions::cite(program, &mut trail.further_findings);
-        self.attach_events(program, &mut trail.further_findings);
-        result.trail = trail;
+        assertions::cite(program, &mut check_log.further_findings);
+        self.attach_events(program, &mut check_log.further_findings);
+        result.check_log = check_log;
         result.observed = self.observed();
         result
     }
 }
 
 /// Notes what the items of these findings were compared with, and where they came from.
-fn note_comparisons(trail: &mut Trail, program: &Program, findings: &[Finding]) {
+fn note_comparisons(check_log: &mut CheckLog, program: &Program, findings: &[Finding]) {
     let steps = BTreeMap::from_iter(findings.iter().map(|it| (&it.step.position, &it.step)));
     for (position, id) in steps {
         if let Some(Action::Export(step)) = comparison(program, id)
             && step.are.iter().chain(&step.changes).any(Value::is_string)
         {
-            trail.relative_steps.insert(position.clone());
+            check_log.relative_steps.insert(position.clone());
         }
         let path = recovery_paths::of_comparison(program, id);
-        trail.paths.extend(path.map(|it| (position.clone(), it)));
+        check_log.paths.extend(path.map(|it| (position.clone(), it)));
     }
 }
 

@@ -10,12 +10,11 @@ use std::sync::Arc;
 
 use lookback_case_format::case::fault::Fault;
 use lookback_case_format::program::{Action, Program};
-use lookback_client::Operation;
-use lookback_client::{Request, body};
+use lookback_client::{Operation, Request, body};
+use lookback_findings::failure_report::{ReportClock, S3File};
 use lookback_findings::finding::{StepId, StepKind};
 use lookback_findings::json::Json;
-use lookback_findings::story::{S3File, StoryClock};
-use lookback_reporting::story::plain;
+use lookback_reporting::failure_report::plain;
 use serde_json::Value;
 
 use super::{Fact, Journal};
@@ -28,7 +27,7 @@ pub struct Timeline<'j> {
     pub entries: Vec<TimelineEntry<'j>>,
     /// The lines of each export with wrong items, by the step that has read them.
     pub downloads: Vec<(&'j StepId, &'j Arc<S3File>)>,
-    pub clock: StoryClock,
+    pub clock: ReportClock,
 }
 
 /// A request to DynamoDB or an upload to S3. An entry with neither `request` nor `upload` is a restart of the service.

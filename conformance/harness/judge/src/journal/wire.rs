@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use lookback_client::Operation::{self};
+use lookback_client::Operation;
 use lookback_client::{Caller, RawAnswer, Request};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::json;

@@ -213,7 +213,7 @@ mod tests {
             let mut finding = Finding::at(pointer, Wanted::words("a value"), Got::Nothing);
             finding.step.kind = StepKind::Export;
             AbsentFiles::of(&document).explain(&mut finding);
-            assert_eq!(lookback_findings::story::title(&finding), title);
+            assert_eq!(lookback_findings::failure_report::title(&finding), title);
         }
     }
 }

@@ -10,7 +10,7 @@ use lookback_findings::finding::{Got, Mismatch, Place, Read, Wanted};
 use lookback_findings::json::Json;
 use lookback_protocol::value::{AttributeValue, Item, differing_names};
 use lookback_protocol::wire::AnswerItem;
-use lookback_reporting::story::plain;
+use lookback_reporting::failure_report::plain;
 use lookback_traffic::dataset::{Key, Schema};
 use serde::Deserialize;
 use serde_json::{Value, json};

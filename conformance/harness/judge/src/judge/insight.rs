@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use super::key_pattern;
 use lookback_case_format::case::ExportStep;
 use lookback_case_format::program::{Action, Program};
 use lookback_case_format::recovery_paths;
@@ -14,6 +13,7 @@ use lookback_traffic::dataset::Dataset;
 use serde::Deserialize;
 use serde_json::Value;
 
+use super::key_pattern;
 use super::wrong::{ComparedItems, Wrong};
 use crate::judge::history_cause;
 
@@ -83,7 +83,7 @@ pub fn of_fixed_scenario(
     let pattern = key_pattern::of(list?, &wrongs)?;
     let place = if blames.iter().min().is_some_and(|it| it.is_live_table()) { "the live table too" } else { note };
     let sentence = format!("in {place}, {}", pattern.sentence);
-    Some(Insight::Story { sentence, names_cause: pattern.names_cause, writes: Vec::new() })
+    Some(Insight::Scenario { sentence, names_cause: pattern.names_cause, writes: Vec::new() })
 }
 
 /// The wrong items that a report begins with: those whose blame comes first. `blames` has an entry for each.

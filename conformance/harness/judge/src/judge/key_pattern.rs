@@ -1,7 +1,7 @@
 //! Says what the keys of the wrong items have in common.
 //!
-//! In a fixed scenario, the partition key `second/batch-delete-arn/bytes` says when and how its item was written, and what
-//! it holds. So a word that only the wrong keys have points at the defect:
+//! In a fixed scenario, the partition key `second/batch-delete-arn/bytes` says when and how its item was written, and
+//! what it holds. So a word that only the wrong keys have points at the defect:
 //!
 //! ```text
 //! 6 items are wrong: those that have "batch" in their keys

@@ -4,7 +4,7 @@
 use lookback_files::grouped;
 use lookback_files::json::escape_non_ascii;
 use lookback_findings::json::{elements, only_field};
-use lookback_reporting::story::plain;
+use lookback_reporting::failure_report::plain;
 use serde_json::Value;
 
 use super::generated::{DISPLAYED_CHARS_MAX, format_brief};

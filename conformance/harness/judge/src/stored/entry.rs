@@ -6,8 +6,9 @@
 
 use lookback_case_format::pattern::Difference;
 use lookback_client::Operation;
-use lookback_findings::finding::{Blamed, EXACT_COUNT_MAX, Finding, Got, Kind, Mismatch, Place, RecoveryPath, StepId};
-use lookback_findings::finding::{StepKind, Tier, mask_volatile};
+use lookback_findings::finding::{
+    Blamed, EXACT_COUNT_MAX, Finding, Got, Kind, Mismatch, Place, RecoveryPath, StepId, StepKind, Tier, mask_volatile,
+};
 
 use super::reading::{finding_of, origin_of};
 use super::wording;

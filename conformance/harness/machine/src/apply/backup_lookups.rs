@@ -65,7 +65,7 @@ impl Machine {
         };
         let arns = Arns { included: arns_of(state.existing_backups()), excluded: arns_of(state.expired_backups()) };
         // `number_count` counts the unique names generated so far. It serves here to vary the request without a random
-        // draw.
+        // generate.
         let backup_type = match (wanted.is_system(), self.number_count % 3) {
             (true, _) => Some("SYSTEM"),
             (false, 0) => Some("ALL"),

@@ -23,7 +23,7 @@ use crate::{Api, Item, Known, Machine};
 pub(super) const QUERIED_MAX: usize = 60;
 /// How many items are sampled to find a large partition.
 const PARTITION_SAMPLE: usize = 8;
-/// How many reads are drawn in search of one whose filter selects some items, but not all.
+/// How many reads are generated in search of one whose filter selects some items, but not all.
 const FILTER_TRIES_MAX: usize = 8;
 
 impl Machine {
@@ -117,7 +117,7 @@ impl Chooser {
     }
 
     fn read<'a>(&mut self, definition: &Definition, index: &IndexDefinition, items: &[&'a Item]) -> PagedRead<'a> {
-        // A drawn expression may name any attribute, so the index has to project all.
+        // A generated expression may name any attribute, so the index has to project all.
         let projects_all = index.projection == Projection::All;
         let expressions = Expressions {
             has_filter: projects_all && self.varies_one_in(4),

@@ -120,7 +120,7 @@ impl Machine {
         options: RequestOptions,
     ) -> Restore {
         // `number_count` counts the unique names generated so far. It serves here to vary the request without a random
-        // draw.
+        // generate.
         let source = if self.has(Feature::Arns) && self.number_count.is_multiple_of(ARN_INTERVAL) {
             json!({ "SourceTableArn": self.arn(table), "TargetTableName": target })
         } else {

@@ -104,8 +104,8 @@ impl MachineState {
         amid_writes.map(|instant| instant.number).collect()
     }
 
-    /// Draws up to `count` instants at which a table was in different states, none of which is its latest. The oldest
-    /// comes first.
+    /// Generates up to `count` instants at which a table was in different states, none of which is its latest. The
+    /// oldest comes first.
     pub fn earlier_instants(&self, rng: &mut SeededRng, name: Name, tolerance_s: i64, count: usize) -> Vec<Number> {
         let instants = self.placed_instants(name, tolerance_s);
         let earlier_states = by_state(&instants).rev().skip(1);

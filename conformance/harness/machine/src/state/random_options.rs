@@ -14,7 +14,7 @@ use crate::random::Random;
 use crate::selection::{ExportFilter, Expressions};
 use crate::state::MachineState;
 
-/// How many filters are drawn in search of one that selects only some items.
+/// How many filters are generated in search of one that selects only some items.
 const FILTER_TRIES: usize = 4;
 /// On how many items each of them is tried.
 const FILTER_SAMPLE: usize = 20;

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::Value;
-
-use super::{Edit, edit, expressions, remove_part};
 use lookback_sequence::items::{sent_attributes, visit_items, visit_objects_in};
 use lookback_sequence::json::{Json, child};
 use lookback_sequence::sequence::Sequence;
 use lookback_sequence::step;
+use serde_json::Value;
+
+use super::{Edit, edit, expressions, remove_part};
 
 const SHORT_KEY_NAMES: [&str; 2] = ["pk", "sk"];
 const SHORT_NAMES: [&str; 6] = ["a", "b", "c", "d", "e", "f"];

@@ -4,14 +4,13 @@ use std::collections::BTreeMap;
 
 use lookback_case_format::pattern::item;
 use lookback_client::Operation::CreateTable;
-use lookback_sequence::sequence::feeds_interrupted_job;
+use lookback_sequence::json::{Json, only_field, substituted};
+use lookback_sequence::sequence::{Sequence, feeds_interrupted_job};
+use lookback_sequence::step::{self, Group, Step};
 use serde_json::{Value, json};
 
 use super::slice::{is_precondition, slice};
 use super::{Edit, both, delete_step, edit, names, remove_part, replace_step, waits};
-use lookback_sequence::json::{Json, only_field, substituted};
-use lookback_sequence::sequence::Sequence;
-use lookback_sequence::step::{self, Group, Step};
 
 /// Sends overlapping steps one after the other.
 pub fn without_overlap(sequence: &Sequence) -> Vec<Edit> {

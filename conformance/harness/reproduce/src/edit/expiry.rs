@@ -2,12 +2,12 @@
 //! will do.
 
 use lookback_client::Operation::{DeleteItem, PutItem, UpdateTimeToLive};
-use serde_json::{Value, json};
-
-use super::{Edit, edit};
 use lookback_sequence::json::Json;
 use lookback_sequence::sequence::Sequence;
 use lookback_sequence::step::{self, Step};
+use serde_json::{Value, json};
+
+use super::{Edit, edit};
 
 /// For each item with a time to live, an edit that deletes it before the longest later wait, and leaves the time to
 /// live off.

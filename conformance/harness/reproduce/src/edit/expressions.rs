@@ -2,13 +2,13 @@
 //!
 //! These passes edit the text without parsing it, to preserve any spacing or spelling that triggers the failure.
 
+use lookback_sequence::json::{Json, as_text, child, only_field};
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::Step;
 use serde_json::{Value, json};
 
 use super::requests::request_pointers;
 use super::{Edit, edit_step};
-use lookback_sequence::json::{Json, as_text, child, only_field};
-use lookback_sequence::sequence::Sequence;
-use lookback_sequence::step::Step;
 
 const PLACEHOLDER_FIELDS: [&str; 2] = ["ExpressionAttributeNames", "ExpressionAttributeValues"];
 /// The words that begin the clauses of an update.

@@ -3,11 +3,10 @@
 //! restart.
 
 use lookback_case_format::case::fault::Fault;
-use lookback_sequence::sequence::{BUSY_LINES, feeds_interrupted_job};
+use lookback_sequence::sequence::{BUSY_LINES, Sequence, feeds_interrupted_job};
+use lookback_sequence::step::{Action, Step};
 
 use super::{Edit, delete_step, edit_step};
-use lookback_sequence::sequence::Sequence;
-use lookback_sequence::step::{Action, Step};
 
 /// Removes the fault from each call, and deletes each restart.
 pub fn without_faults(sequence: &Sequence) -> Vec<Edit> {

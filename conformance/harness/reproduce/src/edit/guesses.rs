@@ -2,16 +2,16 @@
 //! the shrinking passes, because a right one saves most of the runs.
 //!
 //! For example, a restored table lacks one of 200 items. The first guess writes only that item (the
-//! [subject](lookback_sequence::subject::TrackedItem)) and one *companion*: an item that the service returned correctly, and that
-//! is kept for comparison.
+//! [subject](lookback_sequence::subject::TrackedItem)) and one *companion*: an item that the service returned
+//! correctly, and that is kept for comparison.
 
-use serde_json::Value;
-
-use super::{applied, calls, requests, slice, without_statements};
 use lookback_sequence::json::{Json, children};
 use lookback_sequence::sequence::Sequence;
 use lookback_sequence::step;
 use lookback_sequence::symptom::TrackedFailure;
+use serde_json::Value;
+
+use super::{applied, calls, requests, slice, without_statements};
 
 const ONE_COMPANION: usize = 1;
 const SEVERAL_COMPANIONS: usize = 8;

@@ -7,15 +7,15 @@
 
 use std::collections::BTreeSet;
 
+use lookback_sequence::items::{Item, sent_items, visit_items, visit_objects_in};
+use lookback_sequence::json::Json;
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::{self, Step};
 use serde_json::{Value, json};
 
 use super::tables::prune_definitions;
 use super::values::LETTERS;
 use super::{Edit, edit};
-use lookback_sequence::items::{Item, sent_items, visit_items, visit_objects_in};
-use lookback_sequence::json::Json;
-use lookback_sequence::sequence::Sequence;
-use lookback_sequence::step::{self, Step};
 
 /// The values of an item's key attributes, in the order of their schema.
 type KeyValues = Vec<Value>;

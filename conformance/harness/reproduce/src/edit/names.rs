@@ -9,13 +9,13 @@
 use std::collections::BTreeMap;
 
 use lookback_client::Operation::{CreateTable, GetItem, ImportTable};
+use lookback_sequence::json::{Json, segments, substituted, template};
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::{self, Action, Step, TABLE_PREFIX};
 use serde_json::Value;
 
 use super::{Edit, edit};
 use crate::pytest::snake_case;
-use lookback_sequence::json::{Json, segments, substituted, template};
-use lookback_sequence::sequence::Sequence;
-use lookback_sequence::step::{self, Action, Step, TABLE_PREFIX};
 
 /// If a sequence has more different values than this in one of the [`LABELS`], they are not renamed, because their
 /// original names may help the reader to tell them apart.

@@ -2,13 +2,13 @@
 //! `ConditionExpression`. It is listed in `edit::PASSES`.
 
 use lookback_client::Operation::Query;
+use lookback_sequence::json::{Json, child};
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::{self, Action, ItemLists, Step};
 use serde_json::{Value, json};
 
 use super::requests::request_pointers;
 use super::{Edit, both, edit, edit_step, expressions, remove_part, replace_step};
-use lookback_sequence::json::{Json, child};
-use lookback_sequence::sequence::Sequence;
-use lookback_sequence::step::{self, Action, ItemLists, Step};
 
 /// The optional request fields that can be removed without making the correct response unspecified. Their order is that
 /// of the edits, so sorting them would change what a case shrinks to.

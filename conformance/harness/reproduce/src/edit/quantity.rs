@@ -8,13 +8,13 @@ use std::ops::Range;
 
 use lookback_case_format::bind::Bindings;
 use lookback_client::Operation::{BatchWriteItem, PutItem, Query};
+use lookback_sequence::json::{Json, only_field};
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::{self, Step};
 use serde_json::{Value, json};
 
 use super::{Edit, edit};
 use crate::pytest::is_one_loop;
-use lookback_sequence::json::{Json, only_field};
-use lookback_sequence::sequence::Sequence;
-use lookback_sequence::step::{self, Step};
 
 /// Items are replaced by copies only if there are at least this many. Fewer are short enough for a test to list.
 const MANY_ITEMS: usize = 9;

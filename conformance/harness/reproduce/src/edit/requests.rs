@@ -2,13 +2,13 @@
 //! `guesses`.
 
 use lookback_client::Operation::{self, BatchWriteItem, ImportTable, PutItem, TransactWriteItems, UpdateItem};
-use serde_json::{Value, json};
-
-use super::{Edit, as_transaction, both, edit, remove_part, replace_step};
 use lookback_sequence::json::{Json, child, only_field, segments};
 use lookback_sequence::sequence::Sequence;
 use lookback_sequence::source;
 use lookback_sequence::step::{Action, RequestEntry, Step};
+use serde_json::{Value, json};
+
+use super::{Edit, as_transaction, both, edit, remove_part, replace_step};
 
 /// A batch or a transaction with up to so many writes is taken apart.
 const SINGLE_WRITES_MAX: usize = 3;

@@ -6,10 +6,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Edit, edit};
 use lookback_client::Operation::{CreateBackup, CreateTable, ExportTableToPointInTime};
 use lookback_sequence::sequence::Sequence;
 use lookback_sequence::step::{self, Access, Step};
+
+use super::{Edit, edit};
 
 /// The names of tables and variables.
 type Names = BTreeSet<String>;

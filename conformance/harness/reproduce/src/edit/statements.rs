@@ -4,11 +4,11 @@
 //! [`shorter`] is a shrinking pass. [`as_transaction`] is called by `oracle::model` and by `edit::requests`. Neither
 //! parses PartiQL in general: they know only the forms that Lookback's own generators write.
 
+use lookback_sequence::json::Json;
+use lookback_sequence::sequence::Sequence;
 use serde_json::{Value, json};
 
 use super::{Edit, replace_step};
-use lookback_sequence::json::Json;
-use lookback_sequence::sequence::Sequence;
 
 /// An INSERT whose values are all parameters, such as `INSERT INTO "music" VALUE {'pk': ?, 'v': ?}`.
 #[derive(Clone)]

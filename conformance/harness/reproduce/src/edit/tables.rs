@@ -5,12 +5,12 @@
 use std::collections::BTreeSet;
 
 use lookback_client::Operation::UpdateTable;
-use serde_json::{Value, json};
-
-use super::{Edit, both, edit_step, remove_part};
 use lookback_sequence::json::{Json, any_string, child};
 use lookback_sequence::sequence::Sequence;
 use lookback_sequence::step::{self, Step};
+use serde_json::{Value, json};
+
+use super::{Edit, both, edit_step, remove_part};
 
 const INDEX_LISTS: [&str; 2] = ["GlobalSecondaryIndexes", "LocalSecondaryIndexes"];
 

@@ -13,13 +13,13 @@ use std::collections::BTreeMap;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use lookback_case_format::pattern::item::equal;
-use serde_json::{Value, json};
-
-use super::{Edit, edit};
 use lookback_sequence::items::{Item, sent_items, visit_items, visit_objects_in};
 use lookback_sequence::json::{Json, only_field};
 use lookback_sequence::sequence::Sequence;
 use lookback_sequence::step::{self, Step};
+use serde_json::{Value, json};
+
+use super::{Edit, edit};
 
 /// The plain strings. The passes leave an attribute alone if it has more distinct values than there are letters here.
 pub const LETTERS: [&str; 8] = ["a", "b", "c", "d", "e", "f", "g", "h"];

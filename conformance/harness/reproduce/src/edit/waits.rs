@@ -10,12 +10,12 @@ use std::collections::BTreeSet;
 use lookback_case_format::program::build;
 use lookback_client::Operation::UpdateContinuousBackups;
 use lookback_findings::margins::{BAND_S, DAY_S, INSTANT_S, LAG_WAIT_S, PERIOD_S_MIN};
-
-use super::{Edit, Fate, edit_or_delete, edit_step};
-use crate::margins;
 use lookback_sequence::json::Json;
 use lookback_sequence::sequence::Sequence;
 use lookback_sequence::step::{Action, Step};
+
+use super::{Edit, Fate, edit_or_delete, edit_step};
+use crate::margins;
 
 const HOUR_S: f64 = 3600.0;
 /// The lengths that are tried, the shortest first: none, the margin of a restore (`INSTANT_S`), the margin of a backup

@@ -12,11 +12,11 @@
 
 use lookback_case_format::pattern::item;
 use lookback_client::Operation::Query;
+use lookback_sequence::json::{Json, as_text, children, escaped, has_string, operator};
+use lookback_sequence::step::{self, Action, Step};
 use serde_json::{Value, json};
 
 use super::OracleError;
-use lookback_sequence::json::{Json, as_text, children, escaped, has_string, operator};
-use lookback_sequence::step::{self, Action, Step};
 
 pub use lookback_findings::finding::FROM_MODEL;
 

@@ -17,12 +17,12 @@ use lookback_in_process::model::Model;
 use lookback_in_process::reference;
 use lookback_reference::{Choices, Settings};
 use lookback_runner::run::{CaseResult, Options, Policy, judge_program};
+use lookback_sequence::json::Json;
+use lookback_sequence::step::{Access, IMPORT_STATUS};
 use serde_json::Value;
 
 use super::OracleError;
 use crate::edit;
-use lookback_sequence::json::Json;
-use lookback_sequence::step::{Access, IMPORT_STATUS};
 
 /// The era in which expectations are computed.
 pub const FIRST_ERA: u64 = 0;

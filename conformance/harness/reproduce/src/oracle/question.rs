@@ -13,14 +13,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use lookback_case_format::knowledge::flaws_of;
 use lookback_case_format::program::build;
 use lookback_client::Operation::GetItem;
+use lookback_sequence::json::{Json, Strings, template};
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::{self, Step};
 use serde_json::{Value, json};
 
 use super::expected::{self, FROM_MODEL};
 use super::{Completed, OracleError, Rejections};
 use crate::tidy;
-use lookback_sequence::json::{Json, Strings, template};
-use lookback_sequence::sequence::Sequence;
-use lookback_sequence::step::{self, Step};
 
 /// The variable in which the copy leaves what its final check has found.
 const FOUND: &str = "the result";

@@ -8,16 +8,16 @@ use std::collections::BTreeSet;
 
 use lookback_case_format::case::fault::items_before_restart;
 use lookback_findings::finding::Finding;
+use lookback_sequence::json::Strings;
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::source;
+use lookback_sequence::step::{self, Marks, Step, TABLE_PREFIX};
 use serde_json::{Map, json};
 
 use super::delays::THROTTLES;
 use super::values::quoted;
 use super::writer::{RAW_TIMES, TestWriter};
 use super::{faults, guard, helpers, layout, steps};
-use lookback_sequence::json::Strings;
-use lookback_sequence::sequence::Sequence;
-use lookback_sequence::source;
-use lookback_sequence::step::{self, Marks, Step, TABLE_PREFIX};
 
 /// With more tables than this, the test writes their names inline instead of defining a variable for each.
 const NAMED_TABLES_MAX: usize = 4;

@@ -9,7 +9,6 @@
 
 use std::collections::BTreeMap;
 
-use super::requests::is_repeated_batch;
 use lookback_case_format::case::Expectation;
 use lookback_case_format::program::build;
 use lookback_client::Operation::{
@@ -18,13 +17,14 @@ use lookback_client::Operation::{
 };
 use lookback_findings::finding::Finding;
 use lookback_findings::margins::DESCRIPTION_STALE_S;
+use lookback_sequence::json::{Json, any_string, only_field, operator};
+use lookback_sequence::step::{IMPORT_STATUS, Step};
 
 use super::conditions::{IfAbsent, ResponsePart};
 use super::delays::is_retry;
+use super::requests::is_repeated_batch;
 use super::values::{PythonEncoding, quoted};
 use super::writer::TestWriter;
-use lookback_sequence::json::{Json, any_string, only_field, operator};
-use lookback_sequence::step::{IMPORT_STATUS, Step};
 
 /// The timeout of a polling step that specifies none.
 const POLL_S: f64 = 60.0;

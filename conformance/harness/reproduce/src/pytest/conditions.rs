@@ -10,11 +10,11 @@ mod part;
 mod patterns;
 
 use lookback_case_format::case::{Crc, Expectation, OneOrMany};
+use lookback_sequence::json::segments;
 use serde_json::{Value, json};
 
 use super::layout::code_of;
 use super::values::Python;
-use lookback_sequence::json::segments;
 
 pub use part::{IfAbsent, ResponsePart};
 

@@ -8,12 +8,13 @@
 //! Such errors, the *delays* of a step, have two sources. A *declared* delay is an error that the step itself lists as
 //! one to poll past. A *usual* delay follows from the other calls of the sequence, by the table [`DELAYS`].
 
-use super::writer::TestWriter;
 use lookback_client::Operation::{
     self, CreateBackup, CreateTable, DeleteTable, ExportTableToPointInTime, RestoreTableFromBackup,
     RestoreTableToPointInTime, TagResource, UntagResource, UpdateContinuousBackups, UpdateTable,
 };
 use lookback_sequence::step::Step;
+
+use super::writer::TestWriter;
 
 /// The errors by which DynamoDB asks any caller to slow down.
 pub const THROTTLES: [&str; 3] =

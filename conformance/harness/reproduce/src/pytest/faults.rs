@@ -18,14 +18,14 @@ use lookback_case_format::program::Restart;
 use lookback_client::Operation::{self, CreateBackup, ImportTable};
 use lookback_findings::finding::{Finding, Harm};
 use lookback_findings::margins::INDEX_WITHIN_S;
+use lookback_sequence::json::{Json, only_field, segments};
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::{self, Step, TABLE_PREFIX};
 use serde_json::{Value, json};
 
 use super::requests::Invocation;
 use super::values::{joined, quoted};
 use super::writer::{GIVES_UP_EARLY, TestWriter};
-use lookback_sequence::json::{Json, only_field, segments};
-use lookback_sequence::sequence::Sequence;
-use lookback_sequence::step::{self, Step, TABLE_PREFIX};
 
 /// The environment variable with the command that restarts the emulator.
 pub const RESTART_VARIABLE: &str = "DYNAMODB_RESTART";

@@ -14,11 +14,10 @@ use lookback_client::Operation::{self, CreateBackup};
 use lookback_client::Request;
 use lookback_client::body::table_name;
 use lookback_client::ledger::reach::{self, Reached};
-use serde_json::Value;
-
 use lookback_sequence::json::{Json, as_text, template};
 use lookback_sequence::sequence::Sequence;
 use lookback_sequence::step::{Action, Guard, Step, TABLE_PREFIX};
+use serde_json::Value;
 
 /// Replaces `${case}` during the analysis, because a PartiQL statement parses only if its table name is valid.
 const STAND_IN_PREFIX: &str = "lookback-own-prefix";

@@ -5,10 +5,9 @@
 //! `k11` with a period of 1. The first two rounds suggest the *template* `k${count:5:2:2}`, whose [`Counter`] starts at
 //! 5, grows by 2 and has two digits. All four rounds match it, so they become `f"k{5 + 2 * i:02}" for i in range(4)`.
 
-use serde_json::{Map, Value};
-
 use lookback_sequence::json::{Json, Strings, any_string, map_strings, substituted};
 use lookback_sequence::step::Step;
+use serde_json::{Map, Value};
 
 /// Fewer rounds are easier to read one by one.
 const ROUNDS_MIN: usize = 4;

@@ -1,13 +1,13 @@
 //! Builds the Python expression that sends a step's request through boto3, for `calls`, `faults` and `steps`.
 
 use lookback_client::Operation::{BatchWriteItem, CreateTable, ImportTable};
+use lookback_sequence::json::Json;
+use lookback_sequence::step::{self, Action, Step};
 use serde_json::Value;
 
 use super::values::{joined, quoted};
 use super::writer::TestWriter;
 use super::{faults, shapes, snake_case};
-use lookback_sequence::json::Json;
-use lookback_sequence::step::{self, Action, Step};
 
 /// A call of a Python function.
 pub struct Invocation {

@@ -7,10 +7,9 @@
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use lookback_protocol::shape::{Kind, Shape, api};
-use serde_json::Value;
-
 use lookback_sequence::json::{Json, only_field};
 use lookback_sequence::step::Step;
+use serde_json::Value;
 
 /// The fields of the PartiQL requests that cases send.
 const STATEMENT_FIELDS: [&str; 6] =

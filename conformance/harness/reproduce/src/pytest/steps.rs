@@ -9,13 +9,13 @@
 mod data;
 mod time;
 
+use lookback_sequence::json::{Json, only_field};
+use lookback_sequence::step::{self, Action, Guard, Overlap, Step};
 use serde_json::{Value, json};
 
 use super::loops::{self, Loop};
 use super::values::{Python, PythonEncoding, joined, quoted};
 use super::writer::TestWriter;
-use lookback_sequence::json::{Json, only_field};
-use lookback_sequence::step::{self, Action, Guard, Overlap, Step};
 
 pub use time::{needs_movable_clock, poll_instead_of_sleeping};
 

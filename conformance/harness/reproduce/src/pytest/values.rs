@@ -7,12 +7,12 @@ mod strings;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use lookback_case_format::bind::text::{Piece, pieces};
+use lookback_sequence::json::{Json, only_field, operator, repetition};
 use serde_json::{Map, Value};
 
 use super::layout::escaped;
 use super::loops::{self, Counter};
 use super::names::PythonNames;
-use lookback_sequence::json::{Json, only_field, operator, repetition};
 use strings::{PART_CHARS_MAX, StringSum};
 
 /// The most bytes that are written as a literal. Each may take four characters, as in `\xff`.

@@ -8,14 +8,14 @@
 use lookback_case_format::case::{Expectation, Quantity};
 use lookback_client::tokens::token_field;
 use lookback_findings::finding::{Got, Wanted};
+use lookback_sequence::json::{any_string, operator};
+use lookback_sequence::step::Step;
 use serde_json::{Value, json};
 
 use super::conditions::{self, IfAbsent};
 use super::shapes;
 use super::values::{joined, quoted};
 use super::writer::TestWriter;
-use lookback_sequence::json::{any_string, operator};
-use lookback_sequence::step::Step;
 
 /// Whether a step demands something of its response that boto3 does not pass on.
 fn looks_at_wire(step: &Step) -> bool {

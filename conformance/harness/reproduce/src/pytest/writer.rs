@@ -7,6 +7,9 @@
 use std::collections::BTreeSet;
 
 use lookback_findings::finding::{Finding, Got};
+use lookback_sequence::json::segments;
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::{self, Action, Step};
 
 use super::conditions::negation;
 use super::delays::THROTTLES;
@@ -14,9 +17,6 @@ use super::layout;
 use super::names::PythonNames;
 use super::values::{Python, PythonEncoding, joined, quoted};
 use crate::timing::PATIENCE_S;
-use lookback_sequence::json::segments;
-use lookback_sequence::sequence::Sequence;
-use lookback_sequence::step::{self, Action, Step};
 
 /// The setting by which boto3 returns times as the numbers that the service has sent, and not as `datetime`.
 pub const RAW_TIMES: &str = "raw_times";

@@ -4,10 +4,11 @@
 //! For example, a case fails in 2 of 10 runs. Each candidate then gets up to 20 runs, in which 4 failures are expected.
 //! The test gets 50 runs: even at half the rate, all of them pass with a probability of 0.9^50, or 0.5%.
 
-use super::service::Likeness;
-use super::{Failing, NotReproduced, ServiceUnderTest, Shrinker};
 use lookback_sequence::sequence::Sequence;
 use lookback_sequence::symptom::TrackedFailure;
+
+use super::service::Likeness;
+use super::{Failing, NotReproduced, ServiceUnderTest, Shrinker};
 
 /// How many failures a measurement waits for before shrinking. If no run passes meanwhile, the failure counts as
 /// reliable.

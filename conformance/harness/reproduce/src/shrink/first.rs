@@ -17,16 +17,16 @@
 use std::collections::BTreeSet;
 
 use lookback_findings::finding::StepKind;
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::{self, Step};
+use lookback_sequence::subject::TrackedItem;
+use lookback_sequence::symptom::TrackedFailure;
 
 use super::service::Likeness;
 use super::{Failing, NotReproduced, ServiceUnderTest, Shrinker, chance};
 use crate::oracle::{self, Completed, Rejections};
 use crate::start::{self, FinalCheck};
 use crate::{edit, field, tidy};
-use lookback_sequence::sequence::Sequence;
-use lookback_sequence::step::{self, Step};
-use lookback_sequence::subject::TrackedItem;
-use lookback_sequence::symptom::TrackedFailure;
 
 /// How often a sequence runs at most, each time without the steps that the service got wrong for unrelated reasons.
 const RERUNS_MAX: usize = 12;

@@ -4,12 +4,13 @@
 //! For example, a table is restored, the restored table is exported, and the export lacks an item. If a Scan shows that
 //! the restored table already lacks it, the defect is in the restore, and the test needs no export.
 
-use super::service::Likeness;
-use super::{Failing, ServiceUnderTest, Shrinker, first};
-use crate::oracle;
 use lookback_sequence::sequence::Sequence;
 use lookback_sequence::symptom::TrackedFailure;
 use lookback_sequence::{literal, step};
+
+use super::service::Likeness;
+use super::{Failing, ServiceUnderTest, Shrinker, first};
+use crate::oracle;
 
 /// For each restored or imported table (a *copy*), a sequence of the steps up to its creation, followed by a Scan of
 /// its items. The expected items are still empty, for the model to fill in. A copy is left out if `sequence` already

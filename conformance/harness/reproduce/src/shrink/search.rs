@@ -17,13 +17,14 @@
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::symptom::TrackedFailure;
+
 use super::service::Likeness;
 use super::{Failing, ServiceUnderTest, Shrinker};
 use crate::edit::{self, Edit, Pass};
 use crate::reproduction::ShrinkEnding;
 use crate::{margins, oracle};
-use lookback_sequence::sequence::Sequence;
-use lookback_sequence::symptom::TrackedFailure;
 
 /// With more edits than this, the search gives up on a size of chunks early, because the bug probably needs a large
 /// amount of data.
@@ -67,10 +68,10 @@ impl<S: ServiceUnderTest> Shrinker<'_, S> {
         ShrinkEnding::OutOfTries
     }
 
-    /// Whether shrinking may stop tracking the [subject](lookback_sequence::subject::TrackedItem), the item that has to stay wrong.
-    /// While it is tracked, a correct item, the *companion*, is kept beside it, so that "loses one item" does not turn
-    /// into "loses everything". Once no edit helps any more, forgetting the subject lets shrinking remove the companion
-    /// too.
+    /// Whether shrinking may stop tracking the [subject](lookback_sequence::subject::TrackedItem), the item that has to
+    /// stay wrong. While it is tracked, a correct item, the *companion*, is kept beside it, so that "loses one item"
+    /// does not turn into "loses everything". Once no edit helps any more, forgetting the subject lets shrinking remove
+    /// the companion too.
     fn may_forget_subject(&self, best: &Failing) -> bool {
         // If an edit has made another item wrong, shrinking could drift to that second defect.
         let has_other_wrong_item = self.other_defects.iter().any(|it| it.failure.key().is_some());

@@ -10,11 +10,11 @@ use lookback_case_format::program::{Program, build};
 use lookback_findings::finding::Got;
 use lookback_findings::margins::INDEX_WITHIN_S;
 use lookback_runner::run::CaseResult;
-
-use super::{Failing, NotReproduced, Shrinker};
 use lookback_sequence::sequence::Sequence;
 use lookback_sequence::step::{self, Access, Step};
 use lookback_sequence::symptom::TrackedFailure;
+
+use super::{Failing, NotReproduced, Shrinker};
 
 /// The length of a shortened wait on a real clock. It is over a second, so that timestamps before and after it still
 /// differ.

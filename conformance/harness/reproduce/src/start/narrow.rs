@@ -9,10 +9,9 @@
 use lookback_case_format::case::Expectation;
 use lookback_case_format::program::build;
 use lookback_findings::finding::{Finding, Harm, Insight, Kind, Place, Wanted};
-use serde_json::Value;
-
 use lookback_sequence::json::{operator, segments};
 use lookback_sequence::step::{self, Action, Step};
+use serde_json::Value;
 
 /// A step that demands only what the finding is about.
 pub fn asserting_only(mut step: Step, finding: &Finding) -> Step {

@@ -15,12 +15,12 @@ use lookback_client::Operation::{
 };
 use lookback_findings::margins::WINDOW_WAITS_S;
 use lookback_runner::run::Verdict;
-use serde_json::json;
-
-use crate::shrink::{Limits, ServiceUnderTest};
 use lookback_sequence::json::Json;
 use lookback_sequence::sequence::Sequence;
 use lookback_sequence::step::{self, Step, TABLE_PREFIX};
+use serde_json::json;
+
+use crate::shrink::{Limits, ServiceUnderTest};
 
 const IS_ENABLED: &str = "/PointInTimeRecoverySpecification/PointInTimeRecoveryEnabled";
 

@@ -13,11 +13,11 @@ use lookback_client::Operation::{
 };
 use lookback_command::counted;
 use lookback_findings::margins::DAY_S;
+use lookback_sequence::json::Json;
+use lookback_sequence::step::{self, Step};
 
 use super::request::Trigger;
 use crate::reproduction::Reproduction;
-use lookback_sequence::json::Json;
-use lookback_sequence::step::{self, Step};
 
 const HOUR_S: f64 = 3600.0;
 /// A reason names no more circumstances than this.

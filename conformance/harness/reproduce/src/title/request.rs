@@ -4,9 +4,8 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::Value;
-
 use lookback_sequence::json::Json;
+use serde_json::Value;
 
 /// The functions and the named operators of expressions.
 const FUNCTIONS: [&str; 10] = [

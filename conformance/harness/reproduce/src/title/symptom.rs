@@ -8,11 +8,10 @@
 
 use lookback_client::Operation::{DescribeExport, GetItem, ListBackups, UpdateTimeToLive};
 use lookback_findings::finding::{Got, Insight, Mismatch, RecoveryPath, Tier, Wanted};
-use lookback_findings::story;
-use lookback_findings::words;
+use lookback_findings::{failure_report, words};
+use lookback_sequence::json::Json;
 
 use crate::reproduction::Reproduction;
-use lookback_sequence::json::Json;
 
 impl Reproduction {
     /// The first description that fits the failure. Several may fit, so the order matters: it goes from the cause of a
@@ -42,16 +41,17 @@ impl Reproduction {
         if let Some(Insight::Harm(harm)) = &self.finding().insight {
             return Some(harm.words());
         }
-        story::title_of_earlier_cause(self.finding())
+        failure_report::title_of_earlier_cause(self.finding())
     }
 
     /// The symptom of a failure that no other method recognises.
     fn general_symptom(&self) -> String {
         let finding = self.finding();
-        // For a wrong field or wrong items, the title of the report's story will do. For a wrong status or error,
-        // `words::cause` is better: it names the expected error, which a story's title leaves to the lines below it.
+        // For a wrong field or wrong items, the title of the report's failure report will do. For a wrong status or
+        // error, `words::cause` is better: it names the expected error, which a failure report's title leaves to the
+        // lines below it.
         if finding.pointer().is_some() || finding.tier() == Some(Tier::Data) {
-            return story::title(finding);
+            return failure_report::title(finding);
         }
         words::cause(finding)
     }
@@ -69,7 +69,7 @@ impl Reproduction {
     /// An export whose files are not in the requested format.
     fn other_export_format(&self) -> Option<String> {
         let finding = self.finding();
-        (finding.got == Got::OtherFormat).then(|| story::title(finding))
+        (finding.got == Got::OtherFormat).then(|| failure_report::title(finding))
     }
 
     /// A comparison of items whose Scan should have succeeded.
@@ -161,7 +161,7 @@ impl Reproduction {
         if !self.check().is_export() || self.finding().pointer().is_none() {
             return None;
         }
-        let title = story::title(self.finding());
+        let title = failure_report::title(self.finding());
         if self.needs("ION") {
             return Some(format!("{title}, with ION"));
         }

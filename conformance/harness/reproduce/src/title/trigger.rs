@@ -9,11 +9,11 @@ use lookback_case_format::case::fault::Fault;
 use lookback_client::Operation::{self, BatchWriteItem, CreateBackup, DeleteBackup, PutItem, UpdateTable};
 use lookback_findings::finding::Harm;
 use lookback_findings::margins::TRANSACTION_TOKEN_S;
+use lookback_sequence::json::Json;
+use lookback_sequence::step::{self, Step};
 
 use super::request::Trigger;
 use crate::reproduction::Reproduction;
-use lookback_sequence::json::Json;
-use lookback_sequence::step::{self, Step};
 
 /// The options of restores, exports and imports that the rest of a title does not imply.
 const OPTIONS: [&str; 8] = [

@@ -5,12 +5,12 @@
 //! one that the failure needs.
 
 use lookback_case_format::bind::Bindings;
+use lookback_sequence::json::{Json, only_field};
+use lookback_sequence::step::{self, Step};
 use serde_json::Value;
 
 use crate::edit;
 use crate::reproduction::Reproduction;
-use lookback_sequence::json::{Json, only_field};
-use lookback_sequence::step::{self, Step};
 
 /// A number with at least this many digits is described by its size. A 64-bit float may not hold it exactly.
 const MANY_DIGITS: usize = 16;

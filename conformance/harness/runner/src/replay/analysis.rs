@@ -11,14 +11,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
 use lookback_case_format::case::Case;
-use lookback_client::Operation;
 use lookback_client::Operation::{Query, Scan};
-use lookback_client::shortened;
+use lookback_client::{Operation, shortened};
 use lookback_in_process::model::Model;
 use lookback_judge::journal::wire::{Received, RecordedRequest};
 use lookback_reference::{Choices, Settings};
 use lookback_stored_files::recording::JournalWriter;
-use lookback_stored_files::recording::events::{CONTROL_STEP, RecordedEvent, last_attempt_events};
+use lookback_stored_files::recording::events::{RecordedEvent, SOURCE_SCAN_STEP, last_attempt_events};
 use regex::Regex;
 use serde_json::Value;
 
@@ -108,7 +107,7 @@ fn last_answers(events: &[RecordedEvent]) -> BTreeMap<(&str, Operation), (&Recor
         match event {
             RecordedEvent::Step(name) => step = name,
             RecordedEvent::Exchange { request, answer: Ok(answer) }
-                if !request.operation.is_of_s3() && step != CONTROL_STEP =>
+                if !request.operation.is_of_s3() && step != SOURCE_SCAN_STEP =>
             {
                 answers.insert((step, request.operation), (request, answer));
             }

@@ -8,13 +8,12 @@
 //! | send requests | [`send`], [`reads`], [`poll`], [`meanwhile`], [`faults`] |
 //! | allow for what a correct service may do | [`propagation`], [`real_time`], [`overtime`], [`filling`], [`transient`], [`throttling`], [`short_page`] |
 //! | find defects that no step expects | [`relations`], [`refusals`], [`passed_over`], [`stuck`] |
-//! | gather the evidence for blame and for the story | [`control`], [`twins`], [`scratch_model`], [`assembled`], [`printed`] |
+//! | gather the evidence for blame and for the failure report | [`source_scan`], [`twins`], [`scratch_model`], [`assembled`], [`printed`] |
 //! | get past what the service does not offer | [`detour`], [`unoffered`], [`lacks`], [`omitted_indexes`] |
 //! | learn the service's account and time | [`identity`], [`service_clock`] |
 
 pub(super) mod assembled;
 mod calls;
-pub(super) mod control;
 pub(super) mod cursor;
 pub(super) mod detour;
 pub(crate) mod env;
@@ -40,6 +39,7 @@ pub(super) mod send;
 pub(super) mod service_clock;
 pub(super) mod session;
 pub(super) mod short_page;
+pub(super) mod source_scan;
 pub(super) mod stuck;
 pub(super) mod throttling;
 pub(super) mod transient;

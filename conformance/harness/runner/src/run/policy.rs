@@ -15,6 +15,6 @@ pub struct Policy {
     /// Every field of a recovery is [compared](lookback_differential_fields::fields) with the reference model's, in the
     /// programs that allow it.
     pub compares_fields: bool,
-    /// The trail of a program that comes to its end has its variables.
+    /// The check log of a program that comes to its end has its variables.
     pub keeps_variables: bool,
 }

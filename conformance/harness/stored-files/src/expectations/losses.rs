@@ -71,6 +71,6 @@ impl Expectations {
             return known.has(finding) || ends.any(|it| it.step == finding.step && known.has(it));
         }
         // Further runs have shown that the listed loss has no fixed size.
-        (run.trail.loss_varies || !is_changed()) && known.has_step_of(finding)
+        (run.check_log.loss_varies || !is_changed()) && known.has_step_of(finding)
     }
 }

@@ -47,7 +47,7 @@ impl Expectations {
             let rejection = findings.find(|it| {
                 it.is_wrong_rejection()
                     && expects_error_of(case, it)
-                    && !pass.trail.calls.has_succeeded(it.step.operation())
+                    && !pass.check_log.calls.has_succeeded(it.step.operation())
                     && (was_doubted || is_new(it))
             })?;
             Some(ReasonKind::RejectsValidToo.because(format!(

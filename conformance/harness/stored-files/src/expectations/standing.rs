@@ -2,8 +2,7 @@
 
 use lookback_case_format::knowledge::{Strictness, Weight};
 use lookback_case_format::program::GENERATED;
-use lookback_client::Access;
-use lookback_client::Operation;
+use lookback_client::{Access, Operation};
 use lookback_findings::finding::Tier;
 use lookback_findings::verdict::reason::ReasonKind;
 use lookback_findings::verdict::{CaseResult, Verdict};

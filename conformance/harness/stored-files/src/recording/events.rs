@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 /// The name of the step whose requests are no part of the case.
-pub const CONTROL_STEP: &str = "control";
+pub const SOURCE_SCAN_STEP: &str = "control";
 
 /// One entry in the log of a case.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -44,7 +44,7 @@ pub(super) fn events(journal: Journal) -> Vec<RecordedEvent> {
             Fact::Call(call) => {
                 match call.sender {
                     Sender::Step => events.push(RecordedEvent::Step(step.name())),
-                    Sender::Control => events.push(RecordedEvent::Step(CONTROL_STEP.to_owned())),
+                    Sender::SourceScan => events.push(RecordedEvent::Step(SOURCE_SCAN_STEP.to_owned())),
                     Sender::Other => {}
                 }
                 let wire = call.wire.map(|it| *it);

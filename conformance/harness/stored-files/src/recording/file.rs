@@ -252,7 +252,8 @@ impl Recording {
         Ok(Self { header, lines })
     }
 
-    /// The ids of the generated programs in a recording. Its header lacks them, because they are drawn during the run.
+    /// The ids of the generated programs in a recording. Its header lacks them, because they are generated during the
+    /// run.
     ///
     /// # Errors
     /// The file is unreadable or damaged.

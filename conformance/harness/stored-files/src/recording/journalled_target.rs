@@ -3,10 +3,9 @@
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use lookback_client::Operation;
 use lookback_client::s3::{Buckets, FetchedObject, ListedObject, S3Error};
 use lookback_client::wrapper::{S3Action, S3Reply, S3Request};
-use lookback_client::{Caller, Description, RawAnswer, Request, Target, Unreachable};
+use lookback_client::{Caller, Description, Operation, RawAnswer, Request, Target, Unreachable};
 use lookback_judge::journal::wire::{Received, RecordedRequest};
 use lookback_judge::journal::{Fact, Sender, SentCall};
 use serde::de::DeserializeOwned;

@@ -6,8 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use lookback_client::Operation;
-use lookback_client::adapt_headers;
+use lookback_client::{Operation, adapt_headers};
 use lookback_findings::json::Json;
 use lookback_formats::Md5;
 use lookback_judge::journal::wire::{Received, RecordedBody, RecordedRequest};

@@ -2,10 +2,9 @@
 //!
 //! A work-stealing runtime wakes a second thread for most requests, which takes longer than the model needs to respond.
 
-use std::io;
 use std::num::NonZero;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::thread;
+use std::{io, thread};
 
 use tokio::runtime::{Builder, Handle};
 use tokio::sync::oneshot;

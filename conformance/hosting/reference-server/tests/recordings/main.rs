@@ -21,10 +21,11 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::{env, fs};
 
+use regex::Regex;
+
 use accepted::Accepted;
 use compare::Kind;
 use recording::Recording;
-use regex::Regex;
 
 fn selected_files() -> Vec<PathBuf> {
     let folder = env::var("LOOKBACK_RECORDINGS").expect("set LOOKBACK_RECORDINGS to a folder");

@@ -37,10 +37,10 @@ impl Suspect {
     fn entry(&self, subject: &Subject, standing: BaselineStanding, evidence: String) -> Entry {
         let mut entry = Entry::new(standing, subject.title()).with("evidence", evidence);
         let mut expected = "the same as on the baseline";
-        if let Some(story) = &self.defect.story {
-            entry.events.clone_from(&story.events);
-            let rule = story.fact_of("rule");
-            expected = story.fact_of("expected").or(rule).unwrap_or(expected);
+        if let Some(failure_report) = &self.defect.failure_report {
+            entry.events.clone_from(&failure_report.events);
+            let rule = failure_report.fact_of("rule");
+            expected = failure_report.fact_of("expected").or(rule).unwrap_or(expected);
             if let Some(rule) = rule.filter(|rule| *rule != expected) {
                 entry = entry.with("rule", rule);
             }

@@ -3,8 +3,8 @@
 use std::cmp::Reverse;
 
 use lookback_checker::verdict::{Rule, Violation};
-use lookback_reporting::story::{Story, plain};
-use lookback_verdict::story::{Teller, capitalised, failure, title_of};
+use lookback_reporting::failure_report::{FailureReport, plain};
+use lookback_verdict::failure_report::{Teller, capitalised, failure, title_of};
 
 use super::Report;
 use crate::artefact::{Notes, UNLISTED_SYSTEM_BACKUP};
@@ -43,8 +43,8 @@ impl Report {
         if let Some(worst) = self.worst_outside_history() {
             return Some(plain::names(&worst));
         }
-        let story = self.teller().story(self.verdict.violations.first()?);
-        Some(capitalised(title_of(&story)))
+        let failure_report = self.teller().failure_report(self.verdict.violations.first()?);
+        Some(capitalised(title_of(&failure_report)))
     }
 
     /// The violation of the history that [`Self::worst`] is about, if it is about one.
@@ -58,25 +58,25 @@ impl Report {
     }
 
     /// The violations of the history, and the failures that the run has noticed itself, the most harmful first.
-    pub fn stories(&self) -> Vec<Story> {
-        let mut stories = self.teller().stories();
+    pub fn failure_reports(&self) -> Vec<FailureReport> {
+        let mut failure_reports = self.teller().failure_reports();
         let mut noticed = self.failures_outside_history().into_iter();
-        // These have only a title, so all but the worst come after the stories with calls.
+        // These have only a title, so all but the worst come after the failure reports with calls.
         if self.worst_outside_history().is_some()
             && let Some(worst) = noticed.next()
         {
-            stories.insert(0, worst);
+            failure_reports.insert(0, worst);
         }
-        stories.extend(noticed);
-        for story in &mut stories {
-            story.command("repeat", &self.command);
+        failure_reports.extend(noticed);
+        for failure_report in &mut failure_reports {
+            failure_report.command("repeat", &self.command);
         }
-        stories
+        failure_reports
     }
 
     /// What the run has noticed itself, the most frequent first. It leaves out a missing SYSTEM backup that the history
     /// shows too.
-    fn failures_outside_history(&self) -> Vec<Story> {
+    fn failures_outside_history(&self) -> Vec<FailureReport> {
         let notes = &self.recorded.notes;
         let mut clauses = self.verdict.violations.iter().flat_map(|it| &it.clauses);
         let shows_missing_backup = clauses.any(|clause| clause == MISSING_SYSTEM_BACKUP_CLAUSE);
@@ -89,7 +89,7 @@ impl Report {
             }
         }
         failures.sort_by_key(|(count, _)| Reverse(**count));
-        failures.into_iter().map(|(_, story)| story).collect()
+        failures.into_iter().map(|(_, failure_report)| failure_report).collect()
     }
 
     /// An outage or a lost table, or else the most frequent failure of a backup, restore, export or read, unless the

@@ -7,7 +7,7 @@ use lookback_checker::{Outcome, picture};
 use lookback_command::counted;
 use lookback_gate::baseline::Comparison;
 use lookback_page::document;
-use lookback_verdict::story::{Teller, title_of};
+use lookback_verdict::failure_report::{Teller, title_of};
 use maud::{Html, html};
 
 use super::{Report, timeline};
@@ -58,7 +58,7 @@ pub(super) fn render(report: &Report, history_file: Option<&str>, comparison: Op
                        (figure("Faults", faults, "injected", false))
                    }
                }
-               @if comparison.is_none() { (lookback_reporting::story::section(&report.stories())) }
+               @if comparison.is_none() { (lookback_reporting::failure_report::section(&report.failure_reports())) }
     @if let Some(outage) = &report.outage { p { "The run ended early: " (outage.kind) "." } pre { (outage.output.join("\n")) } }
                @if !wrong_items.is_empty() {
                    h2 { "Wrong items" }
@@ -125,7 +125,7 @@ fn figure(name: &str, count: u64, caption: &str, is_bad: bool) -> Html {
 fn violation_section(violation: &Violation, teller: &Teller<'_>) -> Html {
     html! {
         section {
-            h2 { "In detail: " (title_of(&teller.story(violation))) }
+            h2 { "In detail: " (title_of(&teller.failure_report(violation))) }
             @if !violation.witness.details().is_empty() { p { (violation.witness.details()) } }
             figure.wide tabindex="0" role="region" aria-label="The facts that contradict each other" { (Html::from_already_escaped(picture::svg(violation))) }
             ol { @for fact in &violation.witness.facts { li { (fact.words) } } }

@@ -7,9 +7,9 @@ use lookback_checker::verdict::{Source, Violation};
 use lookback_client::{Request, capability};
 use lookback_gate::causes::not_offered;
 use lookback_gate::evidence::Coverage;
+use lookback_reporting::failure_report::FailureReport;
 use lookback_reporting::incidents::IncidentKind;
-use lookback_reporting::story::Story;
-use lookback_verdict::story::{Teller, title_of};
+use lookback_verdict::failure_report::{Teller, title_of};
 use serde_json::Value;
 
 use super::causes::{Paths, RECOVERY_WINDOW, WRONG_ITEMS, is_hidden_by_wrong_items};
@@ -46,8 +46,8 @@ pub struct Shown {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Defect {
     pub example: String,
-    /// The example as a story, if the history shows it.
-    pub story: Option<Story>,
+    /// The example as a failure report, if the history shows it.
+    pub failure_report: Option<FailureReport>,
     /// Whether it is wrong data or an incident, such as a crash.
     pub is_grave: bool,
     /// Set if it is an incident of the service, which has an entry of its own.
@@ -154,12 +154,13 @@ impl Sources<'_> {
         }
         let paths = self.paths.in_witness(violation).into_iter();
         let hiding = paths.filter(|_| is_hidden_by_wrong_items(violation));
-        let story = self.teller.story(violation);
+        let failure_report = self.teller.failure_report(violation);
         Defect {
-            example: story
-                .fact_of("got")
-                .map_or_else(|| title_of(&story).to_owned(), |got| format!("{}: {got}", title_of(&story))),
-            story: Some(story),
+            example: failure_report.fact_of("got").map_or_else(
+                || title_of(&failure_report).to_owned(),
+                |got| format!("{}: {got}", title_of(&failure_report)),
+            ),
+            failure_report: Some(failure_report),
             is_grave: Harm::of(violation) == Harm::WrongData,
             incident: None,
             is_lack: false,

@@ -155,12 +155,11 @@ fn sorted_events(ops: &[Op], slots: &mut [OpSlot]) -> Vec<Event> {
     }
     events.sort_unstable_by_key(|event| (event.at_us, event.is_end, event.op));
     for (index, event) in events.iter().enumerate() {
-        if let Some(slot) = slots.get_mut(event.op) {
-            if event.is_end {
-                slot.end_position = index;
-            } else {
-                slot.start_position = index;
-            }
+        let slot = &mut slots[event.op];
+        if event.is_end {
+            slot.end_position = index;
+        } else {
+            slot.start_position = index;
         }
     }
     events

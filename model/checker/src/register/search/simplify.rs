@@ -179,9 +179,7 @@ fn drop_repeated_reads(ops: &mut Vec<Op>, changes: &dyn Changes) {
         let mut earliest_end_us = None;
         for (_, _, _, hi_us, index) in identical_reads.iter().rev() {
             if earliest_end_us.is_some_and(|earliest_us| earliest_us <= *hi_us) {
-                if let Some(keep) = keep.get_mut(*index) {
-                    *keep = false;
-                }
+                keep[*index] = false;
             } else {
                 earliest_end_us = Some(*hi_us);
             }

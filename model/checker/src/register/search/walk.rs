@@ -149,9 +149,7 @@ impl<'a> BestFirstSearch<'a> {
     fn advance(&mut self, state: &mut SearchState) -> Progress {
         while let Some(event) = self.layout.events.get(state.position).copied() {
             self.farthest_position = self.farthest_position.max(state.position);
-            let Some(slot) = self.layout.slots.get(event.op).copied() else {
-                return Progress::OutOfSteps;
-            };
+            let slot = self.layout.slots[event.op];
             if !event.is_end {
                 if self.satisfies(&slot, event.op, state.value) {
                     set(&mut state.bits, slot.bit);
@@ -206,7 +204,7 @@ impl<'a> BestFirstSearch<'a> {
     }
 
     fn apply_op(&mut self, op: usize, value: ValueId) -> Option<ValueId> {
-        let Op { effect, .. } = *self.problem.ops.get(op)?;
+        let Op { effect, .. } = self.problem.ops[op];
         self.apply_effect(effect, value)
     }
 
@@ -248,8 +246,7 @@ impl<'a> BestFirstSearch<'a> {
     }
 
     fn is_linearized(&self, op: usize, bits: &[u64]) -> bool {
-        let slot = self.layout.slots.get(op);
-        slot.is_some_and(|slot| is_set(bits, slot.bit))
+        is_set(bits, self.layout.slots[op].bit)
     }
 
     /// How many optional writes were applied.
@@ -327,8 +324,8 @@ impl<'a> BestFirstSearch<'a> {
 
     /// Whether an identical pending write ends sooner, and so can go first without loss of generality.
     fn has_earlier_equivalent(&self, parent: &SearchState, index: usize) -> bool {
-        let effect_of = |op: usize| self.problem.ops.get(op).map(|op| op.effect);
-        let effect = self.pending.writes.get(index).and_then(|op| effect_of(*op));
+        let effect_of = |op: usize| self.problem.ops[op].effect;
+        let effect = effect_of(self.pending.writes[index]);
         let earlier_ending = self.pending.writes.iter().take(index);
         earlier_ending.copied().any(|op| effect_of(op) == effect && !self.is_linearized(op, &parent.bits))
     }
@@ -402,10 +399,10 @@ impl PendingOps {
     }
 
     fn set_pending(&mut self, op: usize, is_pending: bool, layout: &Layout) {
-        let end_position = |op: &usize| layout.slots.get(*op).map(|slot| slot.end_position);
-        let list = match layout.slots.get(op).map(|slot| slot.kind) {
-            Some(OpKind::RequiredWrite) => &mut self.writes,
-            Some(OpKind::PartialRead) => &mut self.partial_reads,
+        let end_position = |op: &usize| layout.slots[*op].end_position;
+        let list = match layout.slots[op].kind {
+            OpKind::RequiredWrite => &mut self.writes,
+            OpKind::PartialRead => &mut self.partial_reads,
             _ => return,
         };
         let index = list.partition_point(|other| end_position(other) < end_position(&op));

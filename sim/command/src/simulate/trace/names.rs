@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use lookback_reporting::story::plain;
+use lookback_reporting::failure_report::plain;
 use lookback_sim::time::EPOCH_US;
 use serde_json::Value;
 

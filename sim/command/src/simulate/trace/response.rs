@@ -2,7 +2,7 @@
 //! holds.
 
 use lookback_command::counted;
-use lookback_reporting::story::plain;
+use lookback_reporting::failure_report::plain;
 use serde_json::{Map, Value};
 
 /// A field is shown if its name ends with one of these.

@@ -1,4 +1,4 @@
-//! The programs of the state machine as cases. An id says all that its program depends on, so `--case` can draw it
+//! The programs of the state machine as cases. An id says all that its program depends on, so `--case` can generate it
 //! again:
 //!
 //! | id | program |

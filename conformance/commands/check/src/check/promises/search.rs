@@ -1,8 +1,8 @@
 //! Decides which generated programs try to break the promises.
 //!
 //! Probes find the features that work. The histories of the seed then use those, on the paths that are still open. A
-//! history that damages a path may end there, so it is drawn again without that path. On a real clock, histories do not
-//! wait for a SYSTEM backup that is late: they begin without it, and run again with it if it comes.
+//! history that damages a path may end there, so it is generated again without that path. On a real clock, histories do
+//! not wait for a SYSTEM backup that is late: they begin without it, and run again with it if it comes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -55,7 +55,7 @@ pub struct Search {
     /// The limit on the waits of a history. `None` on a movable clock.
     wait_s_max: Option<i64>,
     is_on_aws: bool,
-    drawn: Mutex<Vec<Case>>,
+    generated: Mutex<Vec<Case>>,
 }
 
 /// The programs that have run together, by their ids.
@@ -63,7 +63,7 @@ type Batch = BTreeMap<String, (Case, CaseResult)>;
 
 impl Search {
     pub fn new(seed: u64, wait_s_max: Option<i64>) -> Self {
-        Self { seed, wait_s_max, is_on_aws: false, drawn: Mutex::default() }
+        Self { seed, wait_s_max, is_on_aws: false, generated: Mutex::default() }
     }
 
     pub fn on_aws(seed: u64, wait_s_max: i64) -> Self {
@@ -76,7 +76,7 @@ impl Search {
 
     /// The cases of the programs that have begun.
     pub fn into_cases(self) -> Vec<Case> {
-        self.drawn.into_inner().unwrap_or_default()
+        self.generated.into_inner().unwrap_or_default()
     }
 
     /// Tries to break these paths. `run` runs some cases side by side.
@@ -265,8 +265,8 @@ impl Search {
         if cases.is_empty() {
             return Ok(Batch::new());
         }
-        if let Ok(mut drawn) = self.drawn.lock() {
-            drawn.extend_from_slice(&cases);
+        if let Ok(mut generated) = self.generated.lock() {
+            generated.extend_from_slice(&cases);
         }
         let mut results = run(&Vec::from_iter(&cases)).await?;
         let mut batch = Batch::new();

@@ -105,7 +105,7 @@ impl CheckCommand<'_> {
 
     fn report_of_results(&self, setup: &TargetSetup, results: &Results) -> Report {
         let mut report = self.report_of(&results.runs, Some(setup), results.took_s);
-        for run in results.runs.iter().filter(|it| it.trail.loss_varies) {
+        for run in results.runs.iter().filter(|it| it.check_log.loss_varies) {
             for case in report.cases.iter_mut().filter(|it| it.id == run.id) {
                 case.standing = Standing::Expected;
             }
@@ -163,7 +163,7 @@ impl CheckCommand<'_> {
 
     fn print_report(&self, report: &Report, outcome: &Outcome, results: &Results) {
         self.output.print(report, outcome, self.corpus);
-        for run in results.runs.iter().filter(|it| it.trail.loss_varies) {
+        for run in results.runs.iter().filter(|it| it.check_log.loss_varies) {
             print(&format!("unsteady    {}: its known loss varies from run to run\n", run.id));
         }
         if !self.args.answers_promises(self.selection) {

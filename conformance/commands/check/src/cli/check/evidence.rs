@@ -49,7 +49,7 @@ impl CheckArgs {
         }
         if self.persistent {
             let is_judged = |it: &&CaseResult| matches!(it.verdict, Verdict::Pass | Verdict::Fail);
-            let was_restarted = runs.iter().filter(is_judged).any(|it| it.trail.was_restarted);
+            let was_restarted = runs.iter().filter(is_judged).any(|it| it.check_log.was_restarted);
             let coverage = match self.selecting_option() {
                 _ if was_restarted => Coverage::Judged,
                 Some(option) => Coverage::left_out(option),

@@ -28,13 +28,13 @@ pub struct Generation<'a> {
     pub open_paths: &'a dyn Fn(&[CaseResult]) -> BTreeSet<RecoveryPath>,
 }
 
-/// Whether a run draws programs. A resumed one may have them in its file already.
-pub fn are_drawn(selection: &Selection, corpus: &Corpus) -> bool {
+/// Whether a run generates programs. A resumed one may have them in its file already.
+pub fn are_generated(selection: &Selection, corpus: &Corpus) -> bool {
     let has_histories = corpus.cases.iter().any(|it| is_history(&it.id));
     selection.is_of_promises && !has_histories
 }
 
-/// The corpus with the programs that a run has drawn, so that they are reported like its cases.
+/// The corpus with the programs that a run has generated, so that they are reported like its cases.
 pub fn added_to(corpus: &Corpus, generated: Vec<Case>) -> Cow<'_, Corpus> {
     let mut corpus = Cow::Borrowed(corpus);
     for case in generated {
@@ -57,10 +57,10 @@ pub fn register(cases: &[&Case], options: &Options) {
 impl CheckArgs {
     /// `--seed` would otherwise be ignored without a word.
     pub(super) fn check_seed(&self) -> Result<(), CommandError> {
-        let may_draw = self.profile == Profile::Promises || self.tries_promises(&Selection::default(), true);
-        if self.seed.is_some() && self.is_external() && !may_draw {
+        let may_generate = self.profile == Profile::Promises || self.tries_promises(&Selection::default(), true);
+        if self.seed.is_some() && self.is_external() && !may_generate {
             return Err(CommandError(
-                "--seed needs --profile promises or a whole gate, which alone draw programs; `lookback explore --seed N` draws more".to_owned(),
+                "--seed needs --profile promises or a whole gate, which alone generate programs; `lookback explore --seed N` draws more".to_owned(),
             ));
         }
         Ok(())

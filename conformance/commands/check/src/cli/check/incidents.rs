@@ -67,5 +67,5 @@ impl CheckCommand<'_> {
 /// Whether the final result of a case still has the incident. One that has struck by chance is gone when the case runs
 /// again.
 fn shows(run: &CaseResult, incident: &Incident) -> bool {
-    !incident.is_outage() || run.trail.outage.is_some() || run.verdict == Verdict::Indeterminate
+    !incident.is_outage() || run.check_log.outage.is_some() || run.verdict == Verdict::Indeterminate
 }

@@ -122,7 +122,7 @@ impl CheckArgs {
         let cases = Vec::from_iter(selected.iter().copied().filter(can_run));
         let mut name = counted(cases.len(), "case");
         let mut generated = <[Vec<Case>; 2]>::default();
-        if super::generated::are_drawn(selection, corpus) {
+        if super::generated::are_generated(selection, corpus) {
             generated = self.search_on_clock(true).batches_on_aws();
             let count: usize = generated.iter().map(Vec::len).sum();
             name += &format!(" and {}", counted(count, "generated program"));

@@ -159,7 +159,7 @@ impl CheckCommand<'_> {
             let mut open = VecDeque::from([(case.clone(), failure.clone(), false)]);
             while let Some((source, failure, is_other)) = open.pop_front() {
                 let started = Instant::now();
-                let run = |it| service.run(it, judged.result.trail.time_of_day_s);
+                let run = |it| service.run(it, judged.result.check_log.time_of_day_s);
                 let text = match Box::pin(reproduce(&source, &failure, limits, run)).await {
                     Err(NotReproduced::Internal(why)) => {
                         print_diagnostic(&format!("while shrinking {id}: {why}"));
@@ -229,13 +229,14 @@ impl CheckCommand<'_> {
         let at = &self.args.at;
         let command = files::pytest_command(&path, at.endpoint.as_deref(), at.s3_endpoint.as_deref());
         written.push(WrittenTest { calls, defect, case_id: id, title, scope, path });
-        let mut story = shrunk.story(self.corpus.clauses.get(clause));
+        let mut failure_report = shrunk.failure_report(self.corpus.clauses.get(clause));
         let rest = if shrunk.is_minimal { "" } else { ", when its tries were used up" };
         let calls = counted(shrunk.call_count(), "call");
-        story.title = format!("{id}: shrunk to {calls} in {:.1} s{rest}: {}", test.took.as_secs_f64(), story.title);
-        story.fact("case", &test.case.title);
-        story.command("test", &command);
-        Ok(story.text(lookback_command::columns()))
+        failure_report.title =
+            format!("{id}: shrunk to {calls} in {:.1} s{rest}: {}", test.took.as_secs_f64(), failure_report.title);
+        failure_report.fact("case", &test.case.title);
+        failure_report.command("test", &command);
+        Ok(failure_report.text(lookback_command::columns()))
     }
 }
 

@@ -81,7 +81,7 @@ impl CheckCommand<'_> {
                 if let Some(run) = report.cases.iter_mut().find(|it| it.id == case.id) {
                     let deciding = Deciding { case, run, breach };
                     let shrunk = self.shrink_breach(&deciding, service, &bar).await;
-                    run.shrunk = shrunk.into_story();
+                    run.shrunk = shrunk.into_failure_report();
                 }
                 bar.advance(1, String::new());
             }
@@ -118,7 +118,7 @@ impl CheckCommand<'_> {
         let is_breach = |it: &TrackedFailure| it.finding.step == breach.step && it.finding.blamed == breach.blamed;
         let mut reproduction = None;
         if let Some(failure) = failures.find(is_breach) {
-            let run_candidate = |it| service.run(it, run.trail.time_of_day_s);
+            let run_candidate = |it| service.run(it, run.check_log.time_of_day_s);
             reproduction = Box::pin(reproduce(case, &failure, limits, run_candidate)).await.ok();
         }
         Shrunk::new(self.corpus, &case.id, breach, reproduction.as_ref())

@@ -70,8 +70,8 @@ impl CheckCommand<'_> {
         shared.service_ends_with_run = setup.started.is_some();
         shared.incidents = self.incidents.clone();
         shared.losses = self.losses.clone();
-        let draws_programs = generated::are_drawn(self.selection, self.corpus);
-        if draws_programs {
+        let generates_programs = generated::are_generated(self.selection, self.corpus);
+        if generates_programs {
             // They run in several batches, each of which would otherwise begin to count anew.
             shared = shared.with_prefix(&options.prefix);
         }
@@ -100,7 +100,7 @@ impl CheckCommand<'_> {
         let progress = Progress::of(true, cases.len(), &options).hinting(reruns.clone());
         let steering = Steering {
             progress: progress.into(),
-            generation: draws_programs.then_some(Generation { search: &search, open_paths: &open_paths }),
+            generation: generates_programs.then_some(Generation { search: &search, open_paths: &open_paths }),
             reruns,
             sparing: Sparing { question, replacements: self.replacements() },
         };

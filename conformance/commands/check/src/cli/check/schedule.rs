@@ -1,7 +1,7 @@
 //! The order in which the cases and the generated programs of a run begin, and their results so far.
 //!
 //! A *load* sends whole rates. It would disturb the other cases, and a service that leaks the slots of a quota stays
-//! broken after it. On AWS and among the promises, the loads and the drawn rates therefore run apart:
+//! broken after it. On AWS and among the promises, the loads and the generated rates therefore run apart:
 //!
 //! | service | they run |
 //! | --- | --- |
@@ -37,7 +37,7 @@ pub(super) struct Run<'a> {
     pub cases: &'a [&'a Case],
     pub options: &'a Options,
     pub steering: &'a Steering<'a>,
-    /// The latest result of each case and of each program that was drawn, in case the run ends early.
+    /// The latest result of each case and of each program that was generated, in case the run ends early.
     pub so_far: RefCell<BTreeMap<String, CaseResult>>,
 }
 
@@ -75,7 +75,7 @@ impl Run<'_> {
                     None => self.run_listed(load, pool, engine).await?,
                 });
             }
-            results.extend(self.run_drawn_rates(early_kinds, pool).await?);
+            results.extend(self.run_generated_rates(early_kinds, pool).await?);
             Ok(results)
         });
         let (mut results, more) = match (is_on_aws, has_movable_clock) {
@@ -84,7 +84,7 @@ impl Run<'_> {
             (false, false) => tokio::try_join!(of_others, of_rates)?,
         };
         results.extend(more);
-        results.extend(Box::pin(self.run_drawn_rates(late_kinds, pool)).await?);
+        results.extend(Box::pin(self.run_generated_rates(late_kinds, pool)).await?);
         self.setup.look_for_crashes().await;
         results.sort_by(|one, other| one.id.cmp(&other.id));
         Ok(results)
@@ -140,7 +140,7 @@ impl Run<'_> {
     }
 
     /// Runs the generated programs of these kinds, if the results so far leave the rates to be judged.
-    async fn run_drawn_rates(&self, kinds: &[RateKind], pool: &Arc<Pool>) -> Results {
+    async fn run_generated_rates(&self, kinds: &[RateKind], pool: &Arc<Pool>) -> Results {
         let is_open = !self.options.throttles().may_be_of_others && !self.options.is_interrupted();
         let Some(generation) = self.steering.generation.as_ref().filter(|_| is_open) else {
             return Ok(Vec::new());

@@ -9,8 +9,7 @@ use lookback_case_format::pattern::difference::shortened;
 use lookback_case_format::program::flattened;
 use lookback_command::counted;
 use lookback_findings::finding::{Aspect, Finding, Findings, Insight, Tier, mask_volatile};
-use lookback_findings::story;
-use lookback_findings::words;
+use lookback_findings::{failure_report, words};
 use lookback_gate::baseline::{BaselineStanding, Entry, Sides};
 use lookback_judge::baseline::RunDefect;
 use lookback_judge::baseline::cause::DefectCause;
@@ -62,7 +61,7 @@ impl<'a> Example<'a> {
     /// The message with which the other build rejects the invalid request that this one accepts.
     fn lost_check(&self) -> Option<String> {
         let other = self.sighting.other;
-        let exchange = other.run.trail.exchanges.get(&self.finding.step.position)?;
+        let exchange = other.run.check_log.exchanges.get(&self.finding.step.position)?;
         let ((status, _), body) = (exchange.response.as_ref()?, exchange.json()?);
         let message = body.get("message").or(body.get("Message"))?.as_str()?;
         // A transaction that is cancelled for another reason has got past the check too.
@@ -253,13 +252,13 @@ impl Sources<'_> {
         }
         let expected = match finding.aspect {
             Aspect::Aftermath => words::wanted(finding),
-            _ => story::expected(finding),
+            _ => failure_report::expected(finding),
         };
         entry.sides = Some(Sides { expected: words::plain_names(&expected), baseline, change });
-        entry.events = story::events(finding);
+        entry.events = failure_report::events(finding);
         // Any other title of a defect already says more than the finding alone does.
         if is_repair || entry.title == mask_volatile(&words::cause(finding)) {
-            entry.headline = Some(story::title(finding));
+            entry.headline = Some(failure_report::title(finding));
         }
         entry = entry.with("step", steps_in_case(examples, &first.case.id));
         let rule = rule_of_finding(finding, &[first.case.clause()]);

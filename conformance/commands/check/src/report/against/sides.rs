@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use lookback_case_format::pattern::difference::shortened;
 use lookback_command::counted;
 use lookback_findings::finding::{Aspect, Finding};
-use lookback_findings::verdict::trail::{Trail, TrailExchange};
+use lookback_findings::verdict::check_log::{CheckLog, LoggedExchange};
 use lookback_findings::words;
 
 use super::CaseSighting;
@@ -18,30 +18,30 @@ pub(super) const SHOWN_CHARS_MAX: usize = 420;
 
 /// The request to show for a finding.
 pub(super) fn request(sighting: &CaseSighting<'_>, finding: &Finding) -> Option<String> {
-    let trail = &sighting.wrong.run.trail;
-    let request = request_that_started_job(trail, finding)
+    let check_log = &sighting.wrong.run.check_log;
+    let request = request_that_started_job(check_log, finding)
         .or_else(|| finding.request.clone())
-        .or_else(|| request_of_step(trail, &finding.step.position))?;
+        .or_else(|| request_of_step(check_log, &finding.step.position))?;
     Some(shortened(&request, SHOWN_CHARS_MAX))
 }
 
 /// If a finding is about the items of a restore or an import, the request that has started that job. It says more than
 /// the Scan by which the items were read.
-fn request_that_started_job(trail: &Trail, finding: &Finding) -> Option<String> {
+fn request_that_started_job(check_log: &CheckLog, finding: &Finding) -> Option<String> {
     if finding.is_of_call() || !finding.is_of_scan() {
         return None;
     }
-    let job = trail.jobs.iter().find(|job| job.steps.contains(&finding.step.position))?;
-    request_of_step(trail, job.steps.first()?)
+    let job = check_log.jobs.iter().find(|job| job.steps.contains(&finding.step.position))?;
+    request_of_step(check_log, job.steps.first()?)
 }
 
-fn request_of_step(trail: &Trail, position: &str) -> Option<String> {
-    trail.exchanges.get(position).map(TrailExchange::request_text)
+fn request_of_step(check_log: &CheckLog, position: &str) -> Option<String> {
+    check_log.exchanges.get(position).map(LoggedExchange::request_text)
 }
 
 /// What the build with the defect has returned, and in how many more items or places only this build is wrong.
 pub(super) fn wrong(sighting: &CaseSighting<'_>, finding: &Finding) -> String {
-    if let Some(error) = lookback_findings::story::error_of_creation(finding) {
+    if let Some(error) = lookback_findings::failure_report::error_of_creation(finding) {
         return error;
     }
     let defects = &sighting.difference.defects;

@@ -10,7 +10,7 @@ use super::most_important;
 use crate::report::CaseReport;
 
 /// How much a reader has to take in to understand a case. The best example has strong evidence, says why, is a simple
-/// story or lists its few items, shows no other defect, and fails early.
+/// failure report or lists its few items, shows no other defect, and fails early.
 pub(in crate::report) fn size(case: &CaseReport) -> impl Ord + '_ {
     let findings = case.new_findings();
     let judged = findings.iter().filter(|it| it.tier().is_some());
@@ -31,7 +31,7 @@ pub(super) struct Lead {
     /// A user notices a job that fails, but not wrong items in one that succeeds.
     has_failed_job: bool,
     lacks_why: bool,
-    is_no_simple_story: bool,
+    is_no_simple_scenario: bool,
     dimension: Option<Dimension>,
     path: Option<RecoveryPath>,
 }
@@ -49,7 +49,7 @@ impl Lead {
             has_failed_job: finding.kind == Kind::NotReturned
                 || matches!(finding.insight, Some(Insight::FailedImport { .. })),
             lacks_why: !has_why,
-            is_no_simple_story: dimension.is_none(),
+            is_no_simple_scenario: dimension.is_none(),
             dimension,
             path: finding.recovery_path(),
         }

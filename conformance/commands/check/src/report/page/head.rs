@@ -11,7 +11,7 @@ use crate::report::changes::{self, CaseChange};
 use crate::report::levels::{Level, LevelReport};
 use crate::report::paths::PathsRow;
 use crate::report::table::{percent, title};
-use crate::report::terminal::stories;
+use crate::report::terminal::failure_reports;
 use crate::report::{CaseReport, Figures, Outcome, Report};
 
 /// How many causes or changed cases are visible; the rest are collapsed.
@@ -83,12 +83,12 @@ pub fn header(
     }
 }
 
-/// The stories of the failures. A comparison with a baseline tells its own.
+/// The failure reports of the failures. A comparison with a baseline tells its own.
 fn failures(report: &Report, paths: &PathsRow, gate: PageGate<'_>) -> Html {
     let mut failing = Vec::from_iter(&report.cases);
     failing.retain(|it| it.needs_attention() && !matches!(gate, PageGate::Baseline(_)));
-    let stories = stories::of(&failing, &paths.blocked_ids(report));
-    lookback_reporting::story::section(&[stories.failures, stories.without_finding].concat())
+    let failure_reports = failure_reports::of(&failing, &paths.blocked_ids(report));
+    lookback_reporting::failure_report::section(&[failure_reports.failures, failure_reports.without_finding].concat())
 }
 
 /// The losses that no failure of the page shows.
@@ -101,7 +101,7 @@ fn untold_losses(outcome: &Outcome) -> Html {
     }
 }
 
-/// The verdict of a run against expectations. The stories of what got worse follow.
+/// The verdict of a run against expectations. The failure reports of what got worse follow.
 pub fn against_expectations(outcome: &Outcome) -> Html {
     let style = if outcome.status == 0 { "good" } else { "bad" };
     html! { section.against { h1 class=(style) { (outcome.text) } } }

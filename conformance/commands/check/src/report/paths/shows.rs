@@ -21,7 +21,7 @@ pub(super) enum Shows {
     /// The live table has rejected a valid write or read, or accepted a write that has to fail.
     WrongResponse,
     NotOffered,
-    /// Items were wrong, and no control says whose fault that is.
+    /// Items were wrong, and no source scan says whose fault that is.
     Unjudged,
     /// The items were not compared, or their differences rest on weak evidence or belong to another path.
     NotCompared,

@@ -160,11 +160,11 @@ pub fn reason(promise: &Promise, otherwise: Option<&str>, case: &Case, finding: 
         (Some(Insight::Generated(cause)), _) => cause.clone(),
         _ if finding.is_wrong_acceptance() => format!("{operation} still finds it"),
         _ if let Some(words) = otherwise => words.to_owned(),
-        _ if let Some(how) = lookback_findings::story::wrong_items(finding) => {
+        _ if let Some(how) = lookback_findings::failure_report::wrong_items(finding) => {
             is_count = true;
             format!("{copy} {how}")
         }
-        _ => lookback_findings::story::title(finding),
+        _ => lookback_findings::failure_report::title(finding),
     };
     Breach { words, is_count, finding: Box::new(finding.clone()) }
 }

@@ -109,9 +109,9 @@ pub fn text(report: &Report, outcome: Option<&Outcome>, next: &str, columns: Opt
     };
     let head = sanitised(&format!("{}, {clock}", name(report)));
     let unexpected = rows.iter().filter(|it| !it.is_expected);
-    let stories = unexpected.filter_map(|it| it.story.as_ref());
-    let stories = String::from_iter(stories.map(|it| it.text(columns) + "\n"));
-    format!("{head}\n\n{}\n{stories}{}", table.text(), foot.text())
+    let failure_reports = unexpected.filter_map(|it| it.failure_report.as_ref());
+    let failure_reports = String::from_iter(failure_reports.map(|it| it.text(columns) + "\n"));
+    format!("{head}\n\n{}\n{failure_reports}{}", table.text(), foot.text())
 }
 
 /// The texts without repetitions, because several rows may rest on the same programs.

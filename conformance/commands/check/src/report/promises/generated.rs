@@ -15,8 +15,7 @@ use lookback_case_format::program::GENERATED;
 use lookback_case_format::recovery_paths;
 use lookback_client::Operation::DeleteTable;
 use lookback_findings::finding::{Blamed, Finding, RecoveryPath, Verdict};
-use lookback_findings::story;
-use lookback_findings::words;
+use lookback_findings::{failure_report, words};
 
 use super::shrunk::{self, Shrunk};
 use super::{Answer, PromiseRow, breach, other_defect, rates};
@@ -122,7 +121,7 @@ fn is_breach_of(
     if let Some(needs_deletion) = shrunk.and_then(Shrunk::needs_deletion) {
         return needs_deletion == is_about_survival;
     }
-    let follows_deletion = story::events(finding).iter().any(|it| it.operation == DeleteTable.name());
+    let follows_deletion = failure_report::events(finding).iter().any(|it| it.operation == DeleteTable.name());
     let is_known = known.is_some_and(|it| breach::are_alike(it, finding));
     follows_deletion == is_about_survival && !is_known
 }
@@ -149,7 +148,7 @@ fn add_gaps(row: &mut PromiseRow, all: &[&Recoveries<'_>], programs: &[Ran<'_>])
     }
 }
 
-/// The recoveries of each history on a path. Of one that was drawn again, the run that has made the most counts.
+/// The recoveries of each history on a path. Of one that was generated again, the run that has made the most counts.
 fn furthest<'r, 'a>(path: RecoveryPath, all: &'r [Recoveries<'a>]) -> Vec<&'r Recoveries<'a>> {
     let mut by_number = BTreeMap::new();
     for recoveries in all.iter().filter(|it| it.path == path) {
@@ -180,7 +179,7 @@ impl<'a> Recoveries<'a> {
                 planned_count: 0,
                 made_count: 0,
             });
-            let is_made = run.verdict == Verdict::Pass || run.trail.has_passed(&format!("steps/{index}"));
+            let is_made = run.verdict == Verdict::Pass || run.check_log.has_passed(&format!("steps/{index}"));
             counted.planned_count += 1;
             counted.made_count += usize::from(is_made);
         }
@@ -220,7 +219,7 @@ fn harmful_defect(program: &Ran<'_>) -> Option<String> {
     let Ran { case, run } = *program;
     let findings = run.findings();
     let has_wrong_items = findings.iter().any(|it| it.shows_wrong_items());
-    let is_stopped = run.failure.is_some() && !run.trail.calls.is_complete;
+    let is_stopped = run.failure.is_some() && !run.check_log.calls.is_complete;
     let is_of_no_promise = damage::of(case, run).is_empty();
     ((has_wrong_items || is_stopped) && is_of_no_promise)
         .then(|| format!("{} (--case {})", other_defect(run, &findings), case.id))

@@ -1,4 +1,4 @@
-//! What the drawn rates and quotas add to the row of the rates, if the cases have left it standing.
+//! What the generated rates and quotas add to the row of the rates, if the cases have left it standing.
 //!
 //! A call that any of them has had refused for a limit breaks it. It is kept only if the patterns have passed. A series
 //! of jobs that another defect or the time has ended is named as left out.
@@ -31,7 +31,7 @@ pub fn add(row: &mut PromiseRow, programs: &[(RateKind, &Case, &CaseReport)]) {
         let (ending, reason) = run.ending();
         let why = match ending {
             Verdict::Pass => continue,
-            Verdict::Fail if run.trail.calls.is_complete => continue,
+            Verdict::Fail if run.check_log.calls.is_complete => continue,
             Verdict::Fail => other_defect(run, &findings),
             _ => words::plain_names(&reason),
         };

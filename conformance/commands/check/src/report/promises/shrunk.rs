@@ -4,7 +4,7 @@
 use lookback_case_format::corpus::Corpus;
 use lookback_command::counted;
 use lookback_findings::finding::{Finding, StepId};
-use lookback_reporting::story::Story;
+use lookback_reporting::failure_report::FailureReport;
 use lookback_reproduce::Reproduction;
 
 use super::PromiseRow;
@@ -21,21 +21,21 @@ struct Told {
     reason: String,
     needs_deletion: bool,
     has_long_wait: bool,
-    story: Story,
+    failure_report: FailureReport,
 }
 
 impl Shrunk {
     pub fn new(corpus: &Corpus, case_id: &str, breach: &Finding, reproduction: Option<&Reproduction>) -> Self {
         let told = reproduction.map(|shrunk| {
             let clause = shrunk.clause("").and_then(|id| corpus.clauses.get(id));
-            let mut story = shrunk.story(clause);
+            let mut failure_report = shrunk.failure_report(clause);
             let (calls, reason) = (counted(shrunk.call_count(), "call"), shrunk.reason());
-            story.title = format!("FAIL  {case_id}, shrunk to {calls}: {reason}");
+            failure_report.title = format!("FAIL  {case_id}, shrunk to {calls}: {reason}");
             Told {
                 reason,
                 needs_deletion: shrunk.deletes_table_after_backup(),
                 has_long_wait: shrunk.has_long_wait(),
-                story,
+                failure_report,
             }
         });
         Self { case_id: case_id.to_owned(), step: breach.step.clone(), told }
@@ -47,8 +47,8 @@ impl Shrunk {
     }
 
     /// `None` if the failure did not come again by its own calls.
-    pub fn into_story(self) -> Option<Story> {
-        self.told.map(|it| it.story)
+    pub fn into_failure_report(self) -> Option<FailureReport> {
+        self.told.map(|it| it.failure_report)
     }
 
     pub fn is_of(&self, case_id: &str, breach: &Finding) -> bool {
@@ -60,7 +60,7 @@ pub fn of<'s>(all: &'s [Shrunk], case_id: &str, breach: &Finding) -> Option<&'s 
     all.iter().find(|it| it.is_of(case_id, breach))
 }
 
-/// Gives a row the reason and the story of its breach, if that was shrunk.
+/// Gives a row the reason and the failure report of its breach, if that was shrunk.
 pub fn add(row: &mut PromiseRow, all: &[Shrunk]) {
     let breach = row.case.as_deref().zip(row.breach.as_deref());
     let shrunk = breach.and_then(|(case_id, finding)| of(all, case_id, finding));
@@ -68,6 +68,6 @@ pub fn add(row: &mut PromiseRow, all: &[Shrunk]) {
     // If the failure needs the wait, the words of its short case stand.
     if let Some(told) = told.filter(|it| !(row.names_wait && it.has_long_wait)) {
         row.reason = Some(told.reason.clone());
-        row.story = Some(told.story.clone());
+        row.failure_report = Some(told.failure_report.clone());
     }
 }

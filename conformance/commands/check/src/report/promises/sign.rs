@@ -81,7 +81,9 @@ pub fn shown(corpus: &Corpus, report: &Report, promise: &Promise, sampled: &Samp
         (Verdict::Unsupported, _) if sampled.asks.is_some() => PromiseSign::LeftOut(String::new()),
         (Verdict::Fail, _) if findings.iter().all(|it| breach::is_harmless(it)) => PromiseSign::Kept,
         // A defect of a call that only prepares the table hides nothing if all items were compared, and were right.
-        (Verdict::Fail, _) if run.trail.calls.is_complete && !findings.iter().any(is_about_items) => PromiseSign::Kept,
+        (Verdict::Fail, _) if run.check_log.calls.is_complete && !findings.iter().any(is_about_items) => {
+            PromiseSign::Kept
+        }
         // Generated programs take the place of a long history, with the settings that the service has.
         (Verdict::Fail, _) if (sampled.is_optional || case.is_long_history()) && lacks_setting(&findings) => {
             PromiseSign::LacksSetting

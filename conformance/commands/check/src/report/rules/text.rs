@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use lookback_command::{counted, sanitised};
 use lookback_findings::finding::RecoveryPath;
 use lookback_gate::outcome::FAILED;
+use lookback_reporting::failure_report::plain;
 use lookback_reporting::lines::Lines;
-use lookback_reporting::story::plain;
 
 use super::{RuleAnswer, RuleRow};
 use crate::check::path_rules::Stage;
@@ -41,7 +41,7 @@ fn by_reason<'r>(rows: &[&'r RuleRow], answer: RuleAnswer) -> BTreeMap<&'r str, 
 
 fn line_of_broken_rule(row: &RuleRow) -> String {
     let mut line = row.reason.clone().unwrap_or_default();
-    if let more @ 1.. = row.stories.len().saturating_sub(1) {
+    if let more @ 1.. = row.failure_reports.len().saturating_sub(1) {
         line += &format!(" (and {})", counted(more, "more failure"));
     }
     if row.is_weak {
@@ -86,11 +86,11 @@ pub fn text(report: &Report, path: RecoveryPath, outcome: &Outcome, next: &str, 
     }
 
     let has_strong_failure = rows.iter().any(|it| !it.is_weak && it.case.is_some());
-    let mut stories = Vec::from_iter(rows.iter().flat_map(|it| &it.stories));
-    stories.sort_by_key(|(rank, _)| *rank);
-    let told_count = if layout.verbose { stories.len() } else { 1 };
-    for (_, story) in stories.iter().take(told_count) {
-        text += &format!("\n{}", story.text(layout.columns));
+    let mut failure_reports = Vec::from_iter(rows.iter().flat_map(|it| &it.failure_reports));
+    failure_reports.sort_by_key(|(rank, _)| *rank);
+    let told_count = if layout.verbose { failure_reports.len() } else { 1 };
+    for (_, failure_report) in failure_reports.iter().take(told_count) {
+        text += &format!("\n{}", failure_report.text(layout.columns));
     }
 
     rows.retain(|it| it.stage != Stage::Prerequisites);
@@ -100,9 +100,9 @@ pub fn text(report: &Report, path: RecoveryPath, outcome: &Outcome, next: &str, 
         let line = format!("{}: {}", ids.join(", "), plain::cut(why, REASON_CHARS_MAX));
         foot.line(std::mem::take(&mut label), &line);
     }
-    if let untold @ 1.. = stories.len().saturating_sub(told_count) {
-        let stories = counted(untold, "more failure");
-        foot.line("details", &format!("--verbose tells {stories} in this way"));
+    if let untold @ 1.. = failure_reports.len().saturating_sub(told_count) {
+        let failure_reports = counted(untold, "more failure");
+        foot.line("details", &format!("--verbose tells {failure_reports} in this way"));
     }
     let cases = counted(report.cases.len(), "case");
     let mut result = format!("{} ({cases}, {:.1} s)", share_that_holds(&rows), report.took_s);

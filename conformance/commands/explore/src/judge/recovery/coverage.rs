@@ -17,10 +17,10 @@ use lookback_gate::causes::not_offered;
 use lookback_gate::evidence::{Coverage, EXPECTATIONS};
 use lookback_machine::Feature;
 use lookback_runner::run::Verdict;
+use lookback_stored_files::expectations::FailingCauses;
 
 use super::RecoverySummary;
 use crate::run::recovery::{Execution, explanation};
-use lookback_stored_files::expectations::FailingCauses;
 
 /// The verdict and its reason for each probe that did not pass.
 #[derive(Default)]

@@ -10,11 +10,11 @@ use lookback_client::Operation;
 use lookback_findings::finding::{Finding, Findings, Got, Kind, StepKind};
 use lookback_judge::stored::outline::{StepDifference, by_step};
 
-use crate::draw::Drawn;
+use crate::generate::GeneratedProgram;
 
 /// One difference for each combination of step, cause, and what is blamed: a way of recovery, or the table that clients
 /// write to. `failure` has all that the runner has observed in one run of `program`.
-pub(crate) fn of_literal_items(failure: &Findings, program: &Drawn) -> Vec<StepDifference> {
+pub(crate) fn of_literal_items(failure: &Findings, program: &GeneratedProgram) -> Vec<StepDifference> {
     // This leaves out differences in the body of a response that already has the wrong status or error type.
     let findings = failure.counted();
     let steps_with_wrong_items: BTreeSet<usize> =

@@ -109,7 +109,7 @@ fn also_occurs_in(run: &CaseResult, finding: &FailureGroup) -> bool {
     // Only a finding about a wrong field of a response has a topic, which identifies the field. The same field counts
     // in any step.
     if let Some(topic) = finding.topic() {
-        let mut wrong_fields = run.trail.further_findings.iter().flat_map(|it| &it.assertion);
+        let mut wrong_fields = run.check_log.further_findings.iter().flat_map(|it| &it.assertion);
         return wrong_fields.any(|it| it.topic == topic);
     }
     let Some(failure) = &run.failure else {

@@ -31,7 +31,7 @@ impl Execution {
         let first_loss = losses.filter_map(|it| it.step).min();
         let mut seen_topics = BTreeSet::new();
         let mut findings = Vec::new();
-        for wrong in &self.run.trail.further_findings {
+        for wrong in &self.run.check_log.further_findings {
             let Some(assertion) = &wrong.assertion else {
                 continue;
             };

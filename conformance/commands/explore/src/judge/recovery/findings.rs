@@ -15,12 +15,12 @@ use lookback_findings::verdict::reason::Reason;
 use lookback_judge::stored::outline::StepDifference;
 use lookback_reproduce::TrackedFailure;
 use lookback_runner::run::Verdict;
+use lookback_stored_files::expectations::FailingCauses;
 
 use super::FailureGroup;
 use super::differences::of_literal_items;
 use super::failed_step::FailedStep;
 use crate::run::recovery::Execution;
-use lookback_stored_files::expectations::FailingCauses;
 
 /// How many of the service's last output lines are shown with an outage.
 const OUTPUT_LINES: usize = 3;
@@ -62,8 +62,8 @@ impl Execution {
                 finding.is_flaky = true;
                 finding.detail = format!("flaky, since it did not happen again: {}", finding.detail);
             }
-            Some(Explanation::Beside(company)) => {
-                finding.company.clone_from(company);
+            Some(Explanation::Beside(other_programs)) => {
+                finding.other_programs.clone_from(other_programs);
                 finding.detail = format!("only beside other programs: {}", finding.detail);
             }
             _ => {}

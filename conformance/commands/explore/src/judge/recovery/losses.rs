@@ -6,9 +6,9 @@
 use lookback_findings::finding::Tier;
 use lookback_findings::verdict::SeenLoss;
 use lookback_reporting::losses::{LossRecord, Losses};
+use lookback_stored_files::expectations::FailingCauses;
 
 use super::{FailureGroup, RecoverySummary};
-use lookback_stored_files::expectations::FailingCauses;
 
 impl FailureGroup {
     /// Whether it fails the run, or the expectations list it. Only then can it stand for a loss.

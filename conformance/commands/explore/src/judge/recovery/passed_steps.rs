@@ -6,10 +6,10 @@
 //! applies to a program of another seed or other options.
 
 use lookback_engine::Explanation;
+use lookback_stored_files::expectations::FailingCauses;
 
 use super::FailureGroup;
 use crate::run::recovery::Execution;
-use lookback_stored_files::expectations::FailingCauses;
 
 /// The record of a program has one of these marks for each step, up to the last that has passed.
 const PASSED: char = '.';

@@ -11,12 +11,12 @@ use lookback_case_format::recovery_paths;
 use lookback_findings::finding::{self, Blamed, Findings, RecoveryPath, Tier};
 use lookback_gate::evidence::Coverage;
 use lookback_machine::{Feature, Origin};
+use lookback_stored_files::expectations::FailingCauses;
 use serde::{Deserialize, Serialize};
 
 use super::failed_step::LIVE_TABLE;
 use super::{FailureGroup, RecoverySummary};
 use crate::run::recovery::Execution;
-use lookback_stored_files::expectations::FailingCauses;
 
 /// The recoveries of one path that were judged, or the reads of live tables.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -82,7 +82,7 @@ impl Execution {
     /// Whether this step has found an export without its manifest.
     fn lacks_manifest_at(&self, step: usize) -> bool {
         let step_of = |wrong: &finding::Finding| Some(wrong.assertion.as_ref()?.step);
-        let mut wrong_fields = self.run.trail.further_findings.iter();
+        let mut wrong_fields = self.run.check_log.further_findings.iter();
         wrong_fields.any(|it| step_of(it) == Some(step) && it.lacks_manifest())
     }
 }

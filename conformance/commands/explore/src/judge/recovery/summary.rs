@@ -16,20 +16,20 @@ use lookback_case_format::case::fault::Fault;
 use lookback_case_format::corpus::Strength;
 use lookback_case_format::knowledge::{self, Weight};
 use lookback_case_format::program::Program;
+use lookback_differential_items::results::ItemReport;
+use lookback_findings::failure_report;
 use lookback_findings::finding::{self, RecoveryPath, Tier};
-use lookback_findings::story;
-use lookback_findings::verdict::trail::NotCompared;
+use lookback_findings::verdict::check_log::NotCompared;
 use lookback_gate::evidence::Coverage;
-use lookback_reporting::story::Severity;
+use lookback_reporting::failure_report::Severity;
 use lookback_reproduce::TrackedFailure;
 use lookback_reproduce::replay::{ReplayOutcome, Replayed};
+use lookback_stored_files::expectations::FailingCauses;
 use serde::{Deserialize, Serialize};
 
 use super::PathCounts;
-use crate::draw::Drawn;
+use crate::generate::GeneratedProgram;
 use crate::settings::Support;
-use lookback_differential_items::results::ItemReport;
-use lookback_stored_files::expectations::FailingCauses;
 
 /// The maximum number of words of a cause that go into its file name.
 const FILE_NAME_WORDS_MAX: usize = 10;
@@ -66,7 +66,7 @@ pub struct FailureGroup {
     pub is_excused: bool,
     /// The whole program that showed it.
     #[serde(skip)]
-    pub(crate) whole: Option<Drawn>,
+    pub(crate) whole: Option<GeneratedProgram>,
     /// The index of the failing step in the case of the whole program, before that was truncated.
     #[serde(skip)]
     pub(crate) step: Option<usize>,
@@ -85,7 +85,7 @@ pub struct FailureGroup {
     pub(crate) is_flaky: bool,
     /// The other programs without which it does not happen.
     #[serde(skip)]
-    pub(crate) company: Vec<Arc<Program>>,
+    pub(crate) other_programs: Vec<Arc<Program>>,
     /// Set if the finding comes from replaying a saved case.
     #[serde(skip)]
     pub(crate) replayed: Option<SavedFailure>,
@@ -166,7 +166,7 @@ impl FailureGroup {
     /// Where the finding ranks among the failures that a report tells. A crash stays a crash even if it has also lost
     /// data.
     pub(crate) fn severity(&self) -> Severity {
-        match self.example().map(story::severity) {
+        match self.example().map(failure_report::severity) {
             Some(Severity::Crash) => Severity::Crash,
             _ if self.tier == Tier::Data => Severity::WrongItems,
             severity => severity.unwrap_or_default(),
@@ -174,7 +174,7 @@ impl FailureGroup {
     }
 
     /// The shortest program that showed it, up to the failing step. `None` for the finding of a saved case.
-    pub(crate) fn shortest(&self) -> Option<Drawn> {
+    pub(crate) fn shortest(&self) -> Option<GeneratedProgram> {
         Some(self.whole.as_ref()?.ending_at(self.step))
     }
 
@@ -231,8 +231,8 @@ impl FailureGroup {
     /// Whether it is the better example of the same finding: it needs a milder fault, or else a shorter program.
     fn is_simpler_than(&self, other: &Self) -> bool {
         // Only one example of a cause is examined, and the others would pass without the company that they need too.
-        if self.company.is_empty() != other.company.is_empty() {
-            return other.company.is_empty();
+        if self.other_programs.is_empty() != other.other_programs.is_empty() {
+            return other.other_programs.is_empty();
         }
         // One wrong field can show in the responses of several operations, under different causes. Keep the first
         // cause, unless that needed a fault and this one does not.
@@ -344,7 +344,7 @@ pub struct RecoverySummary {
     /// The features that random programs have avoided, all of them or most, because they are missing or broken.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) avoided: BTreeMap<String, Support>,
-    /// Those of them that work by now, and were avoided only to draw the programs of the expectations.
+    /// Those of them that work by now, and were avoided only to generate the programs of the expectations.
     #[serde(skip)]
     pub(crate) needlessly_avoided: Vec<&'static str>,
     /// For each program, by its checksum, the steps that have passed.

@@ -10,14 +10,14 @@
 
 use std::collections::BTreeSet;
 
-use crate::report::stories::story_of_cause;
+use lookback_differential_items::results::CauseReport;
 use lookback_findings::finding::RecoveryPath;
-use lookback_reporting::story::Severity;
+use lookback_reporting::failure_report::Severity;
 
 use crate::judge::exploration::Exploration;
 use crate::judge::recovery::FailureGroup;
+use crate::report::failure_reports::report_of_cause;
 use crate::save::{Drafts, SaveOptions};
-use lookback_differential_items::results::CauseReport;
 
 /// A new finding that has no shrunk case yet.
 #[derive(Clone, Copy)]
@@ -266,7 +266,7 @@ impl<'a> Split<'a> {
         let mut split = Self::default();
         let mut seen_titles = BTreeSet::new();
         for report in reports {
-            let is_first = seen_titles.insert(story_of_cause(report).title);
+            let is_first = seen_titles.insert(report_of_cause(report).title);
             split.add(UnshrunkFinding::Items(report), is_first);
         }
         split

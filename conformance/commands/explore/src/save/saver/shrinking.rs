@@ -8,6 +8,8 @@
 //! exception: if no case can assert the difference that an item program has found, the item program itself is shrunk.
 
 use lookback_case_format::program::{Circumstances, DAY_S, Program};
+use lookback_differential_items::ServicePair;
+use lookback_differential_items::results::CauseReport;
 use lookback_reproduce::{NotReproduced, Reproduction, TEST_RUNS_MIN, TimesOfDay, reproduce};
 use lookback_runner::run::{CaseResult, Verdict};
 
@@ -18,8 +20,6 @@ use crate::save::{Drafts, FailingProgram, ShrinkProgress};
 use crate::settings::ItemSettings;
 use crate::shrink::assertion::Gaps;
 use crate::shrink::{ShrunkItemProgram, shrink, shrink_until};
-use lookback_differential_items::ServicePair;
-use lookback_differential_items::results::CauseReport;
 
 /// The result of shrinking a finding.
 pub(super) enum Shrinking {
@@ -120,8 +120,8 @@ impl FindingShrinker<'_> {
         let circumstances = &entry.program.circumstances;
         // The failure needs other programs to have run on its process. The shrinker's earlier tries would take their
         // place, so each try would need a new process.
-        if !circumstances.company.is_empty() {
-            return Some(Shrinking::Failed { entry, why: NotReproduced::NeedsCompany, shows_defect: true });
+        if !circumstances.other_programs.is_empty() {
+            return Some(Shrinking::Failed { entry, why: NotReproduced::NeedsOtherPrograms, shows_defect: true });
         }
         let time_of_day_s = circumstances.time_of_day_s;
         let note_progress = |tries, steps| self.progress.note(tries, steps);

@@ -13,6 +13,7 @@ use lookback_case_format::corpus::Corpus;
 use lookback_command::CommandError;
 use lookback_reproduce::files::write_new;
 use lookback_reproduce::{NotReproduced, Reproduction, TrackedFailure};
+use lookback_stored_files::expectations::FailingCauses;
 
 use super::selection::UnshrunkFinding;
 use super::shrinking::Shrinking;
@@ -20,7 +21,6 @@ use crate::judge::exploration::Exploration;
 use crate::save::drafts::Stored;
 use crate::save::{Drafts, FailingProgram, SaveEvent, SaveOptions, SaveOutcome, internal_error};
 use crate::shrink::{ShrunkItemProgram, case_file};
-use lookback_stored_files::expectations::FailingCauses;
 
 pub(super) struct CaseWriter<'w> {
     pub run: &'w Exploration,

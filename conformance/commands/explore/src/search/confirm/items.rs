@@ -7,14 +7,14 @@
 //! seen earlier in this run. A [`ServicePair`] is the two services whose responses are compared: the target and the
 //! reference.
 
-use lookback_traffic::program::Program;
-
-use crate::settings::CampaignControl;
 use lookback_differential_items::ServicePair;
 use lookback_differential_items::difference::DifferenceKind;
 use lookback_differential_items::execute::{DifferingStep, ProgramResult};
 use lookback_differential_items::results::CampaignResult;
 use lookback_differential_items::side::WAIT_MAX;
+use lookback_traffic::program::Program;
+
+use crate::settings::CampaignControl;
 
 /// Examines the differences of one program.
 pub(in crate::search) struct Examiner<'a> {

@@ -18,7 +18,7 @@ use lookback_case_format::program::Program;
 use lookback_client::time_limit::GIVEN_UP;
 use lookback_engine::{Explanation, Recheck, Ruling};
 use lookback_findings::finding::{self, Harm};
-use lookback_findings::verdict::trail::CheckId;
+use lookback_findings::verdict::check_log::CheckId;
 use lookback_reproduce::TrackedFailure;
 use lookback_runner::run::{CaseResult, Options, TargetLost};
 
@@ -152,23 +152,23 @@ impl Explorer {
         let failure = &entry.failure;
         // The programs that have shared its process may be what it needs to fail. That is looked into only once for
         // each cause.
-        let company = match self.explanation_of(&finding.cause) {
+        let other_programs = match self.explanation_of(&finding.cause) {
             Some(_) => &[][..],
-            None => &execution.company,
+            None => &execution.other_programs,
         };
         let mut options = self.options_for(execution, finding);
         // A crash or a failed restart stands whatever has led to it. Only the company that it may need is of interest.
         if is_outage(failure) {
-            if company.is_empty() || self.is_late() {
+            if other_programs.is_empty() || self.is_late() {
                 return Ok(unknown);
             }
             options.omitted.clear();
-            let explained = self.explain(program, failure, company, options).await?;
+            let explained = self.explain(program, failure, other_programs, options).await?;
             let stands = explained.explanation.ruling() == Ruling::Stands;
             return Ok(if stands { explained } else { unknown });
         }
         if options.omitted.is_empty() {
-            return self.explain(program, failure, company, options).await;
+            return self.explain(program, failure, other_programs, options).await;
         }
         let without_wrong_writes = self.explain(program, failure, &[], options).await?;
         if !matches!(without_wrong_writes.explanation, Explanation::Sometimes) {
@@ -176,26 +176,26 @@ impl Explorer {
         }
         // Those writes are the cause only if the failure comes back with them.
         let options = self.options(self.settings.wait_s_max);
-        let mut explained = self.explain(program, failure, company, options).await?;
+        let mut explained = self.explain(program, failure, other_programs, options).await?;
         if matches!(explained.explanation, Explanation::Always) {
             explained.explanation = Explanation::CausedByWrongWrite;
         }
         Ok(explained)
     }
 
-    /// Lets the engine run `program` again, alone and then perhaps beside its `company`, to see whether `failure` comes
-    /// back.
+    /// Lets the engine run `program` again, alone and then perhaps beside its `other_programs`, to see whether
+    /// `failure` comes back.
     async fn explain(
         &self,
         program: &Program,
         failure: &TrackedFailure,
-        company: &[Arc<Program>],
+        other_programs: &[Arc<Program>],
         options: Options,
     ) -> Result<Explained, TargetLost> {
         let engine = self.engine(options, self.reruns());
         // The comparison that has found a wrong field is made again too, and not only the step that stands for it.
         let program = &Program { compares_fields: failure.finding().assertion.is_some(), ..program.clone() };
-        let explaining = engine.explain(program, company, |rerun| recheck(rerun, program, failure));
+        let explaining = engine.explain(program, other_programs, |rerun| recheck(rerun, program, failure));
         let (explained, rerun) = Box::pin(explaining).await?;
         let has_shown_nothing = matches!(explained, Explanation::Unknown) && self.time_limit().has_given_up();
         if has_shown_nothing && self.pool.has_forced_clock() {
@@ -220,7 +220,7 @@ impl Explorer {
         };
         match recheck(&rerun, program, failure) {
             Recheck::Failed => true,
-            _ if rerun.trail.clock_doubt.is_some() => is_outage(failure),
+            _ if rerun.check_log.clock_doubt.is_some() => is_outage(failure),
             Recheck::NotMade => true,
             Recheck::Passed => is_flaky || is_outage(failure),
         }
@@ -245,12 +245,12 @@ fn recheck(rerun: &CaseResult, program: &Program, first: &TrackedFailure) -> Rec
         return Recheck::Failed;
     }
     let topic = |it: &finding::Finding| Some(it.assertion.as_ref()?.topic.clone());
-    let mut wrong_fields = rerun.trail.further_findings.iter().filter_map(topic);
+    let mut wrong_fields = rerun.check_log.further_findings.iter().filter_map(topic);
     if wrong_fields.any(|it| Some(it) == topic(finding)) {
         return Recheck::Failed;
     }
     match (&finding.assertion, step) {
-        _ if is_outage(first) && rerun.trail.calls.is_complete => Recheck::Passed,
+        _ if is_outage(first) && rerun.check_log.calls.is_complete => Recheck::Passed,
         (Some(_), Some(step)) => Recheck::of(&CheckId::of_step(format!("steps/{step}")), rerun),
         _ => Recheck::of(&CheckId::of(finding), rerun),
     }

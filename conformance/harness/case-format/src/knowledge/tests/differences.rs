@@ -8,10 +8,10 @@ use crate::knowledge::*;
 
 const INVALID: AnswerKind<'_> = Rejected("ValidationException");
 const FAILED_CONDITION: AnswerKind<'_> = Rejected("ConditionalCheckFailedException");
-const DOUBT: &str = "a doubt";
+const TOLERANCE: &str = "a doubt";
 
 fn word(ruling: RowRuling) -> &'static str {
-    ruling.rule().unwrap_or(DOUBT)
+    ruling.rule().unwrap_or(TOLERANCE)
 }
 
 /// The ruling on a shrunk request to the table `music`.
@@ -30,26 +30,26 @@ fn a_member_of_a_response_has_the_ruling_of_its_row() {
     let date = "/BillingModeSummary/LastUpdateToPayPerRequestDateTime";
     for (operation, pointer, deviation, expected) in [
         ("Query", "/LastEvaluatedKey", missing, "ITEM-022"),
-        ("Query", "/LastEvaluatedKey", extra, DOUBT),
+        ("Query", "/LastEvaluatedKey", extra, TOLERANCE),
         ("Scan", "/ScannedCount", MemberDeviation::Value, "ITEM-042"),
         ("GetItem", "/Item", empty, "ITEM-024"),
-        ("PutItem", "/Attributes", empty, DOUBT),
+        ("PutItem", "/Attributes", empty, TOLERANCE),
         ("PutItem", "/Item/pk/S", MemberDeviation::Value, "API-002"),
-        ("PutItem", "/Invented", extra, DOUBT),
-        ("Scan", "/ConsumedCapacity/ReadCapacityUnits", extra, DOUBT),
+        ("PutItem", "/Invented", extra, TOLERANCE),
+        ("Scan", "/ConsumedCapacity/ReadCapacityUnits", extra, TOLERANCE),
         ("Scan", "/ConsumedCapacity/ReadCapacityUnits", MemberDeviation::Type, "API-003"),
         ("DescribeTable", "/Table/Replicas", extra, "API-031"),
         ("ListTagsOfResource", "/NextToken", extra, "API-019"),
-        ("DeleteTable", "/TableDescription/KeySchema", missing, DOUBT),
+        ("DeleteTable", "/TableDescription/KeySchema", missing, TOLERANCE),
         ("UpdateTable", "/TableDescription/GlobalSecondaryIndexes", missing, "API-014"),
         ("DescribeTable", "/Table/ProvisionedThroughput/LastDecreaseDateTime", missing, "API-015"),
         ("PutItem", "/ConsumedCapacity", extra, "API-003"),
         ("PutItem", "/ConsumedCapacity/GlobalSecondaryIndexes/by-name/CapacityUnits", missing, "ITEM-049"),
         ("TransactWriteItems", "/CancellationReasons/1/Code", MemberDeviation::Value, "ITEM-018"),
-        ("TransactWriteItems", "/CancellationReasons/1/Message", MemberDeviation::Value, DOUBT),
+        ("TransactWriteItems", "/CancellationReasons/1/Message", MemberDeviation::Value, TOLERANCE),
         ("DescribeTable", &format!("/Table{date}"), missing, "API-018"),
-        ("CreateTable", &format!("/TableDescription{date}"), missing, DOUBT),
-        ("DescribeLimits", "/TableMaxReadCapacityUnits", MemberDeviation::Value, DOUBT),
+        ("CreateTable", &format!("/TableDescription{date}"), missing, TOLERANCE),
+        ("DescribeLimits", "/TableMaxReadCapacityUnits", MemberDeviation::Value, TOLERANCE),
         ("DescribeLimits", "/TableMaxReadCapacityUnits", missing, "TABLE-023"),
     ] {
         let ruling = ruling_of_member(operation.into(), pointer, deviation);
@@ -87,10 +87,10 @@ fn a_rejected_request_breaks_the_rule_of_its_option_unless_it_is_irregular() {
     for (request, expected) in [
         (json!({}), "ITEM-021"),
         (json!({ "FilterExpression": "size(a) > size(b)" }), "ITEM-042"),
-        (json!({ "Limit": 1.5 }), DOUBT),
-        (json!({ "Limit": null }), DOUBT),
-        (json!({ "Unknown": 1 }), DOUBT),
-        (json!({ "ScanFilter": {} }), DOUBT),
+        (json!({ "Limit": 1.5 }), TOLERANCE),
+        (json!({ "Limit": null }), TOLERANCE),
+        (json!({ "Unknown": 1 }), TOLERANCE),
+        (json!({ "ScanFilter": {} }), TOLERANCE),
     ] {
         assert_eq!(ruled("Scan", request, Accepted, INVALID), expected);
     }
@@ -117,7 +117,7 @@ fn a_replaced_error_breaks_the_rule_of_the_expected_one() {
 }
 
 #[test]
-fn a_doubt_allows_only_its_own_outcomes() {
+fn a_tolerance_allows_only_its_own_outcomes() {
     let not_found = Rejected("ResourceNotFoundException");
     let malformed = Rejected("SerializationException");
     let mismatch = Rejected("IdempotentParameterMismatchException");
@@ -126,19 +126,19 @@ fn a_doubt_allows_only_its_own_outcomes() {
     let counted = json!({ "IndexName": "by-name", "ProjectionExpression": "a", "Select": "COUNT" });
     for (request, expected, found, rule) in [
         (json!({ "Limit": null }), Accepted, not_found, "ITEM-022"),
-        (json!({ "Limit": "1" }), malformed, Accepted, DOUBT),
+        (json!({ "Limit": "1" }), malformed, Accepted, TOLERANCE),
         (json!({ "Limit": "ten" }), malformed, Accepted, "WIRE-002"),
         (json!({ "Limit": true }), malformed, Accepted, "WIRE-002"),
-        (json!({ "Limit": true }), malformed, INVALID, DOUBT),
-        (json!({ "ConsistentRead": "yes" }), Accepted, malformed, DOUBT),
-        (json!({ "ConsistentRead": 0 }), malformed, Accepted, DOUBT),
+        (json!({ "Limit": true }), malformed, INVALID, TOLERANCE),
+        (json!({ "ConsistentRead": "yes" }), Accepted, malformed, TOLERANCE),
+        (json!({ "ConsistentRead": 0 }), malformed, Accepted, TOLERANCE),
         (json!({ "ConsistentRead": "x" }), malformed, Accepted, "WIRE-002"),
         (json!({ "IndexName": 1 }), malformed, INVALID, "WIRE-002"),
         (json!({ "ExclusiveStartKey": { "pk": { "N": 1 } } }), malformed, Accepted, "WIRE-002"),
         (json!({ "Limit": [1] }), malformed, Accepted, "WIRE-002"),
         (json!({ "Limit": 1 }), not_found, INVALID, "ERRORS-001"),
-        (json!({ "Select": "COUNT" }), not_found, INVALID, DOUBT),
-        (from_key(2), Accepted, INVALID, DOUBT),
+        (json!({ "Select": "COUNT" }), not_found, INVALID, TOLERANCE),
+        (from_key(2), Accepted, INVALID, TOLERANCE),
         (from_key(1), Accepted, INVALID, "ITEM-021"),
         (counted, INVALID, Accepted, "API-010"),
     ] {
@@ -158,5 +158,5 @@ fn a_doubt_allows_only_its_own_outcomes() {
 fn a_message_needs_a_record() {
     let error = "ResourceNotFoundException";
     assert_eq!(word(ruling_of_message(Operation::DescribeTable, error)), "7.2");
-    assert_eq!(word(ruling_of_message(Operation::Scan, error)), DOUBT);
+    assert_eq!(word(ruling_of_message(Operation::Scan, error)), TOLERANCE);
 }

@@ -82,11 +82,12 @@ fn an_unknown_member_is_weak_and_a_known_one_is_not() {
     assert_eq!(RowRuling::UnknownMember.weight(), Weight::Weak);
 }
 
-/// Beside expectations or a baseline, a weak difference that is new fails. One that a stated doubt allows never does.
+/// Beside expectations or a baseline, a weak difference that is new fails. One that a stated tolerance allows never
+/// does.
 #[test]
 fn only_a_weak_difference_fails_because_it_is_new() {
     let strictness = Strictness { is_strict: false, has_earlier_result: true };
     let weak = RowRuling::Rule(SINGLE_SOURCE).weight();
     assert!(weak.fails(strictness) && !weak.fails(Strictness::default()));
-    assert!(!RowRuling::Doubt("why").weight().fails(strictness));
+    assert!(!RowRuling::Tolerance("why").weight().fails(strictness));
 }

@@ -3,7 +3,7 @@
 use lookback_client::Operation::DescribeExport;
 use lookback_findings::finding::{Finding, Got};
 use lookback_findings::json::Json;
-use lookback_findings::verdict::trail::NotCompared::{self, *};
+use lookback_findings::verdict::check_log::NotCompared::{self, *};
 use serde_json::{Value, json};
 
 use super::classes::sections_of;

@@ -3,7 +3,7 @@
 use lookback_client::Operation::{ListExports, ListImports};
 use lookback_findings::finding::Finding;
 use lookback_findings::json::Json;
-use lookback_findings::verdict::trail::NotCompared::{self, UnknownToModel};
+use lookback_findings::verdict::check_log::NotCompared::{self, UnknownToModel};
 use serde_json::{Value, json};
 
 use super::classes::{FieldClass, KnowledgeRow, Section, sections_of};

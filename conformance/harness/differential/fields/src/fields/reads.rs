@@ -5,16 +5,14 @@ use std::sync::Arc;
 
 use lookback_case_format::knowledge::{self, MemberDeviation};
 use lookback_checker::relations::SOURCE_CLAUSE;
-use lookback_client::Answer;
-use lookback_client::Input;
 use lookback_client::Operation::{
     self, DescribeBackup, DescribeContinuousBackups, DescribeExport, DescribeImport, DescribeTable, ListBackups,
     ListExports, ListImports,
 };
-use lookback_client::Request;
+use lookback_client::{Answer, Input, Request};
 use lookback_findings::finding::Finding;
 use lookback_findings::json::Json;
-use lookback_findings::verdict::trail::NotCompared::{self, *};
+use lookback_findings::verdict::check_log::NotCompared::{self, *};
 use serde_json::{Value, json};
 
 use super::compare::DescribedCall;

@@ -10,11 +10,9 @@ mod open;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lookback_client::Access;
-use lookback_client::Answer;
-use lookback_client::{Caller, Request, Target};
+use lookback_client::{Access, Answer, Caller, Request, Target};
 use lookback_findings::finding::Finding;
-use lookback_findings::verdict::trail::NotCompared::{self, *};
+use lookback_findings::verdict::check_log::NotCompared::{self, *};
 use serde_json::Value;
 use tokio::time::Instant;
 

@@ -9,8 +9,7 @@ use serde_json::{Value, json};
 
 use super::classes::{FieldClass, KnowledgeRow};
 use super::compare::DescriptionWalk;
-use super::description::is_pending;
-use super::description::source_table;
+use super::description::{is_pending, source_table};
 use super::lifetimes::Lifetimes;
 use super::report::Wrong;
 use super::{FROM_MODEL, VariableSource};

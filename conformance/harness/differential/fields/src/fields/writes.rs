@@ -10,9 +10,8 @@ use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
 use lookback_case_format::program::{self, Overlap, Program};
-use lookback_client::Access;
-use lookback_client::Request;
 use lookback_client::body::{ItemWrite, WriteKind, item_writes, table_name};
+use lookback_client::{Access, Request};
 use serde_json::Value;
 
 /// By how much the times of an export may differ from the service's clock (CONSISTENCY-010).

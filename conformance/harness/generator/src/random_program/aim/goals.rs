@@ -1,12 +1,8 @@
 //! Generates one try for a [`Goal`], such as a kill during an export: it prepares the state, performs the goal's
-//! operation, and adds what has to follow. A try may miss its goal. `Draw::try_for` calls this file, and then undoes
-//! such a try.
+//! operation, and adds what has to follow. A try may miss its goal. `Generator::try_for` calls this file, and then
+//! undoes such a try.
 
 use lookback_case_format::case::fault::{Fault, Load};
-
-use super::operations::Disturbance;
-use crate::random_program::Draw;
-use crate::random_program::imports::ALL_IN_ONE_OBJECT;
 use lookback_machine::Api;
 use lookback_machine::attribute::{Attribute, Scalar, numbered_key};
 use lookback_machine::goal::Goal;
@@ -14,6 +10,10 @@ use lookback_machine::object::{ImportEncoding, ImportFormat};
 use lookback_machine::operation::{Name, Operation, RestartLoad, RestartOperation};
 use lookback_machine::time::BAND_S;
 use lookback_machine::write::ItemAction;
+
+use super::operations::Disturbance;
+use crate::random_program::Generator;
+use crate::random_program::imports::ALL_IN_ONE_OBJECT;
 
 /// The number of items in an import that is to be interrupted. Even a fast import of this many outlasts the few tenths
 /// of a second that stopping the service takes.
@@ -33,8 +33,8 @@ const REPORTED_TIME_COUNTER: u64 = 9;
 const ALL_INDEXES_PERCENT: u32 = 100;
 const NO_INDEXES_PERCENT: u32 = 0;
 
-impl Draw {
-    pub(super) fn draw_goal(&mut self, goal: &Goal, table: Name) {
+impl Generator {
+    pub(super) fn generate_goal(&mut self, goal: &Goal, table: Name) {
         let operation = goal.operation();
         match *goal {
             Goal::During(fault, _) if fault.shutdown().is_some() => {
@@ -82,7 +82,7 @@ impl Draw {
         let disturbance = Disturbance::Fault(fault);
         let allows_many_items = !self.world.has_small_data && !self.world.has_hard_values;
         if operation == Api::ImportTable && allows_many_items {
-            self.run_disturbed(|draw, _| draw.long_import(), operation, table, disturbance);
+            self.run_disturbed(|generator, _| generator.long_import(), operation, table, disturbance);
         } else {
             self.perform_disturbed(operation, table, disturbance);
         }

@@ -1,13 +1,14 @@
 //! Generates the backups, exports and imports that a listing needs in order to test its filters and its pages, and then
-//! that listing. A filter is tested only if it selects something and excludes something else. `Draw::generator_of`
+//! that listing. A filter is tested only if it selects something and excludes something else. `Generator::adder_of`
 //! names these generators.
 
-use crate::random_program::Draw;
 use lookback_machine::Feature;
 use lookback_machine::operation::Name;
 use lookback_machine::operation::Operation::{Await, DeleteBackup, ListBackups, ListJobs};
 use lookback_machine::random::Random;
 use lookback_machine::time::INSTANT_S;
+
+use crate::random_program::Generator;
 
 /// With three backups, the bounds around the second exclude one each.
 const BACKUP_COUNT: usize = 3;
@@ -16,7 +17,7 @@ const LISTING_COUNT: usize = 6;
 /// With two jobs, a listing can have a second page.
 const JOB_COUNT: usize = 2;
 
-impl Draw {
+impl Generator {
     /// Lists backups that differ in their time, their table and perhaps their type.
     pub(super) fn list_among_backups(&mut self, table: Name) {
         let first_new = self.state().backups.len();

@@ -1,15 +1,16 @@
-//! Generates one try for a [`Goal::Refusal`](lookback_machine::Goal::Refusal): a request that the service must reject. The
-//! [`Obstacle`] is the reason for the rejection, such as a deleted backup. `Draw::draw_goal` calls it.
+//! Generates one try for a [`Goal::Refusal`](lookback_machine::Goal::Refusal): a request that the service must reject.
+//! The [`Obstacle`] is the reason for the rejection, such as a deleted backup. `Generator::generate_goal` calls it.
 
-use super::operations::Disturbance;
-use crate::random_program::Draw;
 use lookback_machine::Api;
 use lookback_machine::operation::Operation::{Configure, DeleteTable, ReuseToken, Wait};
 use lookback_machine::operation::{Name, Setting};
 use lookback_machine::refusal::Obstacle;
 use lookback_machine::time::{BAND_S, DAY_S, HOUR_S, RETENTION_S};
 
-impl Draw {
+use super::operations::Disturbance;
+use crate::random_program::Generator;
+
+impl Generator {
     /// Sets up an obstacle, and sends a request of `operation` that is likely to run into it.
     pub(super) fn meet_obstacle(&mut self, obstacle: Obstacle, operation: Api, table: Name) {
         self.prepare_obstacle(obstacle, table);

@@ -1,10 +1,8 @@
-//! For each API operation that has [goals](lookback_machine::Goal): how to set up the state that it needs, and which generators
-//! are likely to send it. The sibling modules `goals` and `obstacles` call `prepare_for`, and then `perform` or
-//! `perform_disturbed`.
+//! For each API operation that has [goals](lookback_machine::Goal): how to set up the state that it needs, and which
+//! generators are likely to send it. The sibling modules `goals` and `obstacles` call `prepare_for`, and then `perform`
+//! or `perform_disturbed`.
 
 use lookback_case_format::case::fault::Fault;
-
-use crate::random_program::{Draw, Generator};
 use lookback_machine::Api;
 use lookback_machine::apply::PlannedFault;
 use lookback_machine::operation::Operation::{Await, Configure, Wait};
@@ -12,6 +10,8 @@ use lookback_machine::operation::{Name, Setting};
 use lookback_machine::random::Random;
 use lookback_machine::refusal::{Obstacle, PlannedRefusal};
 use lookback_machine::time::{BAND_S, PERIOD_S_MIN};
+
+use crate::random_program::{AddOperations, Generator};
 
 /// What goes wrong on purpose with one request of an operation.
 #[derive(Clone, Copy)]
@@ -22,7 +22,7 @@ pub(super) enum Disturbance {
     Refusal(Obstacle),
 }
 
-impl Draw {
+impl Generator {
     /// Gives a table the backups or the history that an operation needs.
     pub(super) fn prepare_for(&mut self, operation: Api, table: Name) {
         match operation {
@@ -55,23 +55,24 @@ impl Draw {
     /// Runs a generator that is likely to send a request of this operation. If it sends none, the try is undone and
     /// repeated.
     pub(super) fn perform(&mut self, operation: Api, table: Name) {
-        let generator = self.generator_of(operation);
-        generator(self, table);
+        let add_operations = self.adder_of(operation);
+        add_operations(self, table);
     }
 
     /// Like [`Self::perform`], but disturbs the first suitable request of the operation.
     pub(super) fn perform_disturbed(&mut self, operation: Api, table: Name, disturbance: Disturbance) {
-        let generator = self.generator_of(operation);
-        self.run_disturbed(generator, operation, table, disturbance);
+        let add_operations = self.adder_of(operation);
+        self.run_disturbed(add_operations, operation, table, disturbance);
     }
 
     /// Runs a generator, and disturbs the first suitable request of `operation` that it sends, if any.
     ///
     /// That request may come from any generator that this one calls. So that they need not all pass the disturbance on,
-    /// it waits in a field until `Machine::send` or `Draw::try_apply` takes it. No other function sets those fields.
+    /// it waits in a field until `Machine::send` or `Generator::try_apply` takes it. No other function sets those
+    /// fields.
     pub(super) fn run_disturbed(
         &mut self,
-        generator: Generator,
+        add_operations: AddOperations,
         operation: Api,
         table: Name,
         disturbance: Disturbance,
@@ -84,24 +85,24 @@ impl Draw {
                 self.planned_refusal = Some(PlannedRefusal { table, operation, obstacle });
             }
         }
-        generator(self, table);
+        add_operations(self, table);
         self.machine.planned_fault = None;
         self.planned_refusal = None;
     }
 
     /// Picks one of the generators of an operation. One that is listed twice is twice as likely.
-    fn generator_of(&mut self, operation: Api) -> Generator {
-        let generators: &[Generator] = match operation {
+    fn adder_of(&mut self, operation: Api) -> AddOperations {
+        let generators: &[AddOperations] = match operation {
             Api::ExportTableToPointInTime => &[Self::start_exports],
-            Api::ImportTable => &[|draw, _| draw.start_imports()],
+            Api::ImportTable => &[|generator, _| generator.start_imports()],
             Api::RestoreTableFromBackup | Api::RestoreTableToPointInTime => &[Self::start_restore],
             Api::CreateBackup => &[Self::take_backup],
-            Api::DeleteBackup => &[|draw, _| {
-                draw.delete_any_backup();
+            Api::DeleteBackup => &[|generator, _| {
+                generator.delete_any_backup();
             }],
-            Api::CreateTable => &[|draw, _| draw.create_table()],
-            Api::DeleteTable => &[|draw, table| {
-                draw.remove_table(table);
+            Api::CreateTable => &[|generator, _| generator.create_table()],
+            Api::DeleteTable => &[|generator, table| {
+                generator.remove_table(table);
             }],
             Api::UpdateTable => &[Self::change_index, Self::change_setting, Self::change_setting],
             Api::UpdateContinuousBackups => &[Self::enable_recovery, Self::disable_recovery],
@@ -113,7 +114,7 @@ impl Draw {
             Api::ListImports => &[Self::list_among_imports],
             // Every try ends with a read of the tables. It includes their indexes if no write is recent, so waiting is
             // enough.
-            Api::Query | Api::Scan => &[|draw, _| draw.apply(Wait(BAND_S))],
+            Api::Query | Api::Scan => &[|generator, _| generator.apply(Wait(BAND_S))],
             // PutItem, UpdateItem and DeleteItem.
             _ => &[Self::send_single_writes],
         };

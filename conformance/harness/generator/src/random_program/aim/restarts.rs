@@ -1,12 +1,10 @@
-//! Generates one try for a goal with a restart between two operations: a [`Goal::After`](lookback_machine::Goal::After), or a
-//! [`Goal::Kept`](lookback_machine::Goal::Kept). `Draw::draw_goal` calls it, and `Draw::read_results` then looks at what the
-//! service has kept.
+//! Generates one try for a goal with a restart between two operations: a
+//! [`Goal::After`](lookback_machine::Goal::After), or a [`Goal::Kept`](lookback_machine::Goal::Kept).
+//! `Generator::generate_goal` calls it, and `Generator::read_results` then looks at what the service has kept.
 //!
 //! A restart takes seconds, so a try for a setting makes many settings before its one restart.
 
 use lookback_case_format::case::fault::Fault;
-
-use crate::random_program::Draw;
 use lookback_machine::Api;
 use lookback_machine::definition::Definition;
 use lookback_machine::operation::Operation::{self, Await, Repeat};
@@ -15,12 +13,14 @@ use lookback_machine::random::Random;
 use lookback_machine::sample::KEYS;
 use lookback_machine::time::BAND_S;
 
+use crate::random_program::Generator;
+
 /// How many settings of a table are changed before a restart.
 const CHANGE_COUNT: usize = 6;
 /// Such a restart comes without a wait.
 const COMPARES_NO_DESCRIPTIONS: bool = false;
 
-impl Draw {
+impl Generator {
     pub(super) fn restart_after(&mut self, fault: Fault, operation: Api, table: Name) {
         self.prepare_for(operation, table);
         self.perform(operation, table);

@@ -1,14 +1,9 @@
-//! The programs that take every [edge-case](crate::random_program::hard) ("hard") key, every hard value or every kind of write
-//! through backups, restores, exports and imports. `Draw::draw_burst` calls them.
+//! The programs that take every [edge-case](crate::random_program::hard) ("hard") key, every hard value or every kind
+//! of write through backups, restores, exports and imports. `Generator::generate_burst` calls them.
 //!
 //! In other programs, a later write often replaces an item before any recovery has included it. Here each variant has
 //! its own key.
 
-use serde_json::json;
-
-use crate::random_program::Draw;
-use crate::random_program::hard::{hard_attributes, lookalikes};
-use crate::random_program::keys::{KeyPool, distinct_keys};
 use lookback_machine::attribute::{Scalar, numbered_key, with_attributes};
 use lookback_machine::object::{ImportEncoding, ImportFormat};
 use lookback_machine::operation::{Export, ExportScope, Name, Operation};
@@ -16,6 +11,11 @@ use lookback_machine::random::Random;
 use lookback_machine::time::{BAND_S, PERIOD_S_MIN};
 use lookback_machine::write::{ALIASED, AttributeEdit, ItemAction, ItemWrite, Route, WriteCondition};
 use lookback_machine::{Feature, Item, Known};
+use serde_json::json;
+
+use crate::random_program::Generator;
+use crate::random_program::hard::{hard_attributes, lookalikes};
+use crate::random_program::keys::{KeyPool, distinct_keys};
 
 /// The number of the first key that the bursts of values and of writes generate.
 const FIRST_KEY_NUMBER: u64 = 1_000;
@@ -25,7 +25,7 @@ const WRITES_PER_PARTITION: u64 = 3;
 /// How many keys, in percent, are deleted instead of being written a second time.
 const DELETED_KEY_PERCENT: u32 = 6;
 
-impl Draw {
+impl Generator {
     /// Creates a table for each key schema, and takes all keys of that schema through recovery and imports.
     pub(super) fn every_key(&mut self) {
         let names = self.world.names.clone();

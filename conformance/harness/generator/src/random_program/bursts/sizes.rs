@@ -1,11 +1,6 @@
 //! The programs that test scale: large items, many items, many versions of one item, and an import of many S3 objects.
-//! `Draw::draw_burst` calls them.
+//! `Generator::generate_burst` calls them.
 
-use serde_json::json;
-
-use super::DELETED_ITEMS_MAX;
-use crate::random_program::Draw;
-use crate::random_program::large::{large_ascii, large_text, wide_attributes};
 use lookback_machine::attribute::{Attribute, Scalar, numbered_key};
 use lookback_machine::definition::Definition;
 use lookback_machine::object::{ImportEncoding, ImportFormat};
@@ -15,6 +10,11 @@ use lookback_machine::random::Random;
 use lookback_machine::time::{BAND_S, DAY_S, PERIOD_S_MIN};
 use lookback_machine::write::{AttributeEdit, ItemAction, ItemWrite, LARGE, Route};
 use lookback_machine::{Feature, Item};
+use serde_json::json;
+
+use super::DELETED_ITEMS_MAX;
+use crate::random_program::Generator;
+use crate::random_program::large::{large_ascii, large_text, wide_attributes};
 
 /// With its key, a text of this size nearly reaches the 400 KB that an item may have.
 const LARGEST_TEXT_BYTES: usize = 409_300;
@@ -37,7 +37,7 @@ const LARGE_ITEMS_PER_PARTITION: u64 = 3;
 /// The position of the large item that gets [`LARGEST_TEXT_BYTES`].
 const LARGEST_ITEM_POSITION: usize = 1;
 
-impl Draw {
+impl Generator {
     /// Takes `count` items with a large text, and one with a large binary value, through every kind of recovery and
     /// every import format.
     pub(super) fn large_items(&mut self, count: u64) {

@@ -5,10 +5,11 @@
 //! For example, the item labelled "due, then not yet due by a batch" is written with a time that passes during the
 //! program. A batch then gives it a later time, so it must survive.
 
-use super::table::ExpiringTable;
-use super::times::{self, A_STRING, DUE, NONE, NOT_YET_DUE, PAST};
 use lookback_machine::Item;
 use lookback_machine::write::{AttributeEdit, ItemAction, ItemWrite, Route, WriteCondition};
+
+use super::table::ExpiringTable;
+use super::times::{self, A_STRING, DUE, NONE, NOT_YET_DUE, PAST};
 
 /// How the second write reaches an item.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -3,15 +3,15 @@
 //! A report shows only the key of a wrong item, so a string key includes a label that says what the item tests, as in
 //! "1004: not yet due". An item is [`DUE`] if it must be gone after the program's long wait.
 
-use serde_json::{Value, json};
-
-use super::table::{ExpiringTable, Role};
-use super::times::{self, DUE, NONE, NOT_YET_DUE};
 use lookback_machine::Item;
 use lookback_machine::attribute::{Scalar, numbered_key};
 use lookback_machine::operation::Operation;
 use lookback_machine::state::expiry::expiry_names;
 use lookback_machine::write::{ItemAction, ItemWrite, LARGE};
+use serde_json::{Value, json};
+
+use super::table::{ExpiringTable, Role};
+use super::times::{self, DUE, NONE, NOT_YET_DUE};
 
 /// Four items of 280 KB exceed the 1 MiB of the first page of a Scan.
 const LARGE_ITEM_COUNT: usize = 4;

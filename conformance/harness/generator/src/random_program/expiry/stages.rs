@@ -1,16 +1,16 @@
 //! Generates what happens to each table of the time to live (TTL) program before the long wait in which items expire.
 //! That depends on the table's [`Role`]. `expiry::program` merges the [`Stages`] of all tables.
 
-use lookback_traffic::rng::SeededRng;
-
-use super::table::{ExpiringTable, Role};
-use super::times::{self, FOUR_YEARS_OLD, PAST};
 use lookback_machine::object::{ImportEncoding, ImportFormat, Object};
 use lookback_machine::operation::Operation::{self, Configure, DeleteTable, Upload};
 use lookback_machine::operation::{Import, ImportFiles, Overrides, RestoreSource, Setting};
 use lookback_machine::random::Random;
 use lookback_machine::state::expiry::expiry_names;
 use lookback_machine::{Item, Known};
+use lookback_traffic::rng::SeededRng;
+
+use super::table::{ExpiringTable, Role};
+use super::times::{self, FOUR_YEARS_OLD, PAST};
 
 /// How many items [`ExpiringTable::basic_items`] makes at most.
 const BASIC_ITEM_COUNT: usize = 6;

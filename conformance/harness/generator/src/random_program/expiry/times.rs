@@ -1,18 +1,17 @@
-//! The named values that the program in `draw::expiry` puts into the time-to-live attribute of items. An item's label
-//! includes the name of its value.
+//! The named values that the program in `generator::expiry` puts into the time-to-live attribute of items. An item's
+//! label includes the name of its value.
 //!
 //! An expiry time depends on when the program runs, so it cannot be a literal. The program begins with [`definitions`],
 //! which compute the times and store them in variables numbered from 0. An item refers to such a variable by its
 //! number, through [`Spelling::text`]. A [`Spelling`] is one way to write a time as a DynamoDB number, such as whole
 //! seconds.
 
-use serde_json::{Value, json};
-
 use lookback_machine::Known;
 use lookback_machine::attribute::Scalar;
 use lookback_machine::operation::Operation;
 use lookback_machine::state::expiry::{EXPIRY_AGE_S_MAX, Spelling};
 use lookback_machine::time::{DAY_S, EXPIRY_WAIT_S, HOUR_S};
+use serde_json::{Value, json};
 
 /// An expiry time that passes during the program's long wait, [`LONG_WAIT_S`].
 pub(super) const DUE: &str = "due";

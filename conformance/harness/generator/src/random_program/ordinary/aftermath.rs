@@ -3,11 +3,12 @@
 
 use std::collections::BTreeSet;
 
-use crate::random_program::Draw;
 use lookback_machine::operation::Operation::{self, Wait};
 use lookback_machine::operation::{Name, Number};
 use lookback_machine::random::Random;
 use lookback_machine::time::{DAY_S, HOUR_S};
+
+use crate::random_program::Generator;
 
 /// How long before a SYSTEM backup may expire it is looked for. The machine relies on one only while it will last for
 /// two more jobs.
@@ -26,9 +27,9 @@ enum Visit {
     AfterExpiry(Number),
 }
 
-impl Draw {
+impl Generator {
     /// Deletes the table and its neighbours, and checks what they leave behind.
-    pub(super) fn draw_aftermath(&mut self, table: Name) {
+    pub(super) fn generate_aftermath(&mut self, table: Name) {
         let own_backups = self.backups_of(table);
         let backup_count = self.state().backups.len();
         let mut tables = self.state().table_names();

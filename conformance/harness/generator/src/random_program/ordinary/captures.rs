@@ -3,13 +3,14 @@
 //! A capture is one state of a table that every path can bring back: a saved time and a backup, with no write within a
 //! minute.
 
-use crate::random_program::Draw;
 use lookback_machine::Feature;
 use lookback_machine::object::ImportFormat;
 use lookback_machine::operation::Operation::{self, Await, AwaitRestorable, LookForBackup, SaveInstant, Wait};
 use lookback_machine::operation::{ExportScope, Lookup, Name, Number, RestoreSource, WindowEnd};
 use lookback_machine::random::Random;
 use lookback_machine::time::{BAND_S, DAY_S};
+
+use crate::random_program::Generator;
 
 /// The longest of the usual gaps between two things that a program does.
 const GAP_S_MAX: i64 = 21 * DAY_S;
@@ -23,7 +24,7 @@ pub(super) struct Capture {
     pub backup: Option<Number>,
 }
 
-impl Draw {
+impl Generator {
     /// A duration up to `seconds_max`. Each order of magnitude is as likely as any other.
     pub(super) fn any_duration_s(&mut self, seconds_max: i64) -> i64 {
         let seconds_max = seconds_max.max(1).unsigned_abs();

@@ -3,10 +3,6 @@
 
 use lookback_case_format::case::step::OtherCaller;
 use lookback_findings::json::Json;
-
-use super::captures::Capture;
-use crate::random_program::settings::STREAM_VIEWS;
-use crate::random_program::{Draw, Generator, everyday};
 use lookback_machine::attribute::{Scalar, with_attributes};
 use lookback_machine::definition::{CAPACITY_UNITS, Definition, GLOBAL_INDEXES};
 use lookback_machine::operation::Operation::{
@@ -19,6 +15,10 @@ use lookback_machine::time::{BAND_S, DAY_S, INSTANT_S};
 use lookback_machine::write::{ItemAction, ItemWrite, Route};
 use lookback_machine::{Feature, Item};
 
+use super::captures::Capture;
+use crate::random_program::settings::STREAM_VIEWS;
+use crate::random_program::{AddOperations, Generator, everyday};
+
 /// A time to live that no program reaches.
 const DISTANT_EXPIRY_S: i64 = 3_000 * DAY_S;
 
@@ -30,18 +30,18 @@ const LARGE_TRANSACTION_SIZE: usize = 30;
 pub(super) struct Event {
     /// The feature without which it is left out.
     pub needs: Option<Feature>,
-    pub draw: Generator,
+    pub generator: AddOperations,
     /// Whether DynamoDB is done with it in seconds. A restore, an export and a change of an index take minutes.
     pub is_quick: bool,
 }
 
-const fn always(draw: Generator) -> Event {
-    Event { needs: None, draw, is_quick: false }
+const fn always(generator: AddOperations) -> Event {
+    Event { needs: None, generator, is_quick: false }
 }
 
-const fn with(feature: Feature, draw: Generator) -> Event {
+const fn with(feature: Feature, generator: AddOperations) -> Event {
     let needs = Some(feature);
-    Event { needs, draw, is_quick: false }
+    Event { needs, generator, is_quick: false }
 }
 
 const fn quick(event: Event) -> Event {
@@ -51,57 +51,57 @@ const fn quick(event: Event) -> Event {
 #[rustfmt::skip]
 pub(super) const EVENTS: [Event; 46] = [
     // Settings of the table.
-    with(Feature::Streams, Draw::toggle_stream),
-    with(Feature::IndexChanges, Draw::add_global_index),
-    with(Feature::IndexChanges, Draw::remove_global_index),
-    with(Feature::CapacityChanges, Draw::change_billing_mode),
-    with(Feature::CapacityChanges, Draw::raise_capacity),
-    with(Feature::InitialSettings, |draw, table| draw.change_table_field(table, "TableClass")),
-    with(Feature::InitialSettings, |draw, table| draw.change_table_field(table, "SSESpecification")),
-    with(Feature::InitialSettings, |draw, table| draw.change_table_field(table, "OnDemandThroughput")),
-    quick(with(Feature::Tags, |draw, table| draw.apply_all(vec![Configure(table, Setting::ToggleTag); 2]))),
-    quick(with(Feature::ProtectedTables, Draw::protect_and_try_to_delete)),
-    quick(with(Feature::TimeToLive, Draw::set_distant_time_to_live)),
+    with(Feature::Streams, Generator::toggle_stream),
+    with(Feature::IndexChanges, Generator::add_global_index),
+    with(Feature::IndexChanges, Generator::remove_global_index),
+    with(Feature::CapacityChanges, Generator::change_billing_mode),
+    with(Feature::CapacityChanges, Generator::raise_capacity),
+    with(Feature::InitialSettings, |generator, table| generator.change_table_field(table, "TableClass")),
+    with(Feature::InitialSettings, |generator, table| generator.change_table_field(table, "SSESpecification")),
+    with(Feature::InitialSettings, |generator, table| generator.change_table_field(table, "OnDemandThroughput")),
+    quick(with(Feature::Tags, |generator, table| generator.apply_all(vec![Configure(table, Setting::ToggleTag); 2]))),
+    quick(with(Feature::ProtectedTables, Generator::protect_and_try_to_delete)),
+    quick(with(Feature::TimeToLive, Generator::set_distant_time_to_live)),
     // Its recovery window.
-    quick(always(Draw::turn_recovery_on)),
-    always(Draw::turn_recovery_off_and_on),
-    quick(with(Feature::RecoveryPeriods, Draw::set_same_period)),
-    with(Feature::RecoveryPeriods, Draw::shorten_period_and_use_it),
-    with(Feature::RecoveryPeriods, Draw::shorten_and_lengthen_period),
-    with(Feature::RecoveryPeriods, Draw::outgrow_and_lengthen_period),
-    always(Draw::recover_both_reported_ends),
-    always(Draw::recover_just_inside_window),
-    always(Draw::outgrow_window),
-    always(Draw::recover_close_instants),
+    quick(always(Generator::turn_recovery_on)),
+    always(Generator::turn_recovery_off_and_on),
+    quick(with(Feature::RecoveryPeriods, Generator::set_same_period)),
+    with(Feature::RecoveryPeriods, Generator::shorten_period_and_use_it),
+    with(Feature::RecoveryPeriods, Generator::shorten_and_lengthen_period),
+    with(Feature::RecoveryPeriods, Generator::outgrow_and_lengthen_period),
+    always(Generator::recover_both_reported_ends),
+    always(Generator::recover_just_inside_window),
+    always(Generator::outgrow_window),
+    always(Generator::recover_close_instants),
     // Its items.
-    always(Draw::put_every_value),
-    quick(always(Draw::empty_table)),
-    quick(always(Draw::grow_and_shrink)),
-    quick(always(Draw::race_on_new_item)),
+    always(Generator::put_every_value),
+    quick(always(Generator::empty_table)),
+    quick(always(Generator::grow_and_shrink)),
+    quick(always(Generator::race_on_new_item)),
     // Backups and other jobs.
-    with(Feature::Backups, |draw, table| draw.delete_backup_at(table, Place::Oldest)),
-    with(Feature::Backups, |draw, table| draw.delete_backup_at(table, Place::Middle)),
-    with(Feature::Backups, |draw, table| draw.delete_backup_at(table, Place::Newest)),
-    with(Feature::IndexChanges, Draw::back_up_while_indexes_change),
-    with(Feature::Streams, Draw::back_up_while_stream_changes),
-    always(Draw::run_jobs_of_two_tables),
-    always(Draw::run_jobs_twice),
-    always(Draw::write_during_jobs),
-    quick(always(|draw, _| draw.look_for_backups())),
-    with(Feature::Overrides, Draw::restore_with_overrides),
-    with(Feature::Exports, |draw, table| draw.apply(StrayExport(table))),
-    with(Feature::Exports, Draw::export_daily_with_one_token),
-    with(Feature::Exports, Draw::export_minutes_apart),
+    with(Feature::Backups, |generator, table| generator.delete_backup_at(table, Place::Oldest)),
+    with(Feature::Backups, |generator, table| generator.delete_backup_at(table, Place::Middle)),
+    with(Feature::Backups, |generator, table| generator.delete_backup_at(table, Place::Newest)),
+    with(Feature::IndexChanges, Generator::back_up_while_indexes_change),
+    with(Feature::Streams, Generator::back_up_while_stream_changes),
+    always(Generator::run_jobs_of_two_tables),
+    always(Generator::run_jobs_twice),
+    always(Generator::write_during_jobs),
+    quick(always(|generator, _| generator.look_for_backups())),
+    with(Feature::Overrides, Generator::restore_with_overrides),
+    with(Feature::Exports, |generator, table| generator.apply(StrayExport(table))),
+    with(Feature::Exports, Generator::export_daily_with_one_token),
+    with(Feature::Exports, Generator::export_minutes_apart),
     // Other tables.
-    with(Feature::Backups, |draw, table| draw.use_and_delete_copy(table, Copied::Backup)),
-    with(Feature::PointInTime, |draw, table| draw.use_and_delete_copy(table, Copied::Instant)),
-    always(Draw::replace_neighbour),
-    always(Draw::reconfigure_neighbour),
-    with(Feature::OtherRegions, |draw, table| draw.apply(Namesake(table, OtherCaller::OtherRegion))),
-    with(Feature::OtherAccounts, |draw, table| draw.apply(Namesake(table, OtherCaller::OtherAccount))),
+    with(Feature::Backups, |generator, table| generator.use_and_delete_copy(table, Copied::Backup)),
+    with(Feature::PointInTime, |generator, table| generator.use_and_delete_copy(table, Copied::Instant)),
+    always(Generator::replace_neighbour),
+    always(Generator::reconfigure_neighbour),
+    with(Feature::OtherRegions, |generator, table| generator.apply(Namesake(table, OtherCaller::OtherRegion))),
+    with(Feature::OtherAccounts, |generator, table| generator.apply(Namesake(table, OtherCaller::OtherAccount))),
     // Time.
-    always(|draw, _| draw.wait_between(DAY_S, 3 * DAY_S)),
-    always(|draw, _| draw.wait_between(7 * DAY_S, 30 * DAY_S)),
+    always(|generator, _| generator.wait_between(DAY_S, 3 * DAY_S)),
+    always(|generator, _| generator.wait_between(7 * DAY_S, 30 * DAY_S)),
 ];
 
 /// The place of a backup among those of its table.
@@ -129,7 +129,7 @@ impl Capture {
     }
 }
 
-impl Draw {
+impl Generator {
     pub(super) fn wait_between(&mut self, seconds_min: i64, seconds_max: i64) {
         let seconds = self.rng.between(seconds_min.unsigned_abs(), seconds_max.unsigned_abs());
         self.apply(Wait(seconds.cast_signed()));

@@ -1,9 +1,6 @@
 //! The events in which backups, restores and exports overlap with each other, with writes, or with a change of their
 //! table.
 
-use super::captures::Capture;
-use crate::random_program::Draw;
-use crate::random_program::settings::STREAM_VIEWS;
 use lookback_machine::Feature;
 use lookback_machine::definition::GLOBAL_INDEXES;
 use lookback_machine::operation::Operation::{Await, BackUpDuring, CreateBackup, DeleteBackup, SaveInstant, Wait};
@@ -11,7 +8,11 @@ use lookback_machine::operation::{ExportScope, Name, Setting};
 use lookback_machine::random::Random;
 use lookback_machine::time::BAND_S;
 
-impl Draw {
+use super::captures::Capture;
+use crate::random_program::Generator;
+use crate::random_program::settings::STREAM_VIEWS;
+
+impl Generator {
     /// Backs up, restores and exports two tables in the same second.
     pub(super) fn run_jobs_of_two_tables(&mut self, table: Name) {
         let Some(neighbour) = self.neighbour_of(table) else {

@@ -11,10 +11,6 @@
 //! of the table is one more capture, and its SYSTEM backup is restored after the events of the table's *successor*.
 //! Meanwhile a *neighbour* with a similar name and the same keys has a life of its own.
 
-use super::captures::Capture;
-use super::events::{Copied, Event};
-use crate::random_program::Draw;
-use crate::random_program::imports::ALL_IN_ONE_OBJECT;
 use lookback_machine::definition::Definition;
 use lookback_machine::object::{ImportEncoding, ImportFormat};
 use lookback_machine::operation::Operation::{self, Await, Configure, DeleteBackup, DeleteTable, Wait};
@@ -22,6 +18,11 @@ use lookback_machine::operation::{Import, Name, Overrides, RestoreSource, Settin
 use lookback_machine::random::Random;
 use lookback_machine::time::{BAND_S, DAY_S};
 use lookback_machine::{Feature, Known};
+
+use super::captures::Capture;
+use super::events::{Copied, Event};
+use crate::random_program::Generator;
+use crate::random_program::imports::ALL_IN_ONE_OBJECT;
 
 /// How many items a table begins with, and how many its neighbour.
 pub(super) const ITEM_COUNT: usize = 7;
@@ -51,7 +52,7 @@ pub(super) const SUCCESSIONS: [Succession; 7] = [
     Succession::Imported,
 ];
 
-impl Draw {
+impl Generator {
     /// The first of the world's names that no table has.
     pub(super) fn unused_name(&self) -> Name {
         let mut names = self.world.names.iter().copied();
@@ -123,7 +124,7 @@ impl Draw {
             }
             self.write_any_kind(table);
             self.let_time_pass(table);
-            (event.draw)(self, table);
+            (event.generator)(self, table);
             if self.rng.chance(75) {
                 self.write_any_kind(table);
             }

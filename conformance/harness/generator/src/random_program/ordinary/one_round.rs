@@ -1,17 +1,18 @@
 //! The history for a service that is as slow as DynamoDB. A restore takes it up to 13 minutes, so all jobs start
 //! together, at the end.
 
-use super::events::Event;
-use crate::random_program::Draw;
 use lookback_machine::operation::Operation::{self, Await, DeleteTable, Wait};
 use lookback_machine::operation::{ExportScope, RestoreSource};
 use lookback_machine::time::{BAND_S, LAG_WAIT_S};
 use lookback_machine::{Feature, Known};
 
+use super::events::Event;
+use crate::random_program::Generator;
+
 /// The minute on either side of the capture, and the wait until its time is restorable.
 const WAITS_S: i64 = 2 * BAND_S + LAG_WAIT_S;
 
-impl Draw {
+impl Generator {
     /// Whether the latest restorable time lags on a real clock, and the run has time to wait for it.
     pub(super) fn is_on_slow_service(&self) -> bool {
         self.state().has_real_clock() && self.state().can_wait(WAITS_S) && !self.has(Feature::NoLag)
@@ -36,7 +37,7 @@ impl Draw {
             for event in events.iter().filter(|it| it.is_quick) {
                 self.write_any_kind(first);
                 if event.needs.is_none_or(|feature| self.has(feature)) {
-                    (event.draw)(self, first);
+                    (event.generator)(self, first);
                 }
             }
             self.write_any_kind(first);

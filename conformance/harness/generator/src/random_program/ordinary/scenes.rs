@@ -3,12 +3,6 @@
 //!
 //! The counts just exceed round limits that a store may have.
 
-use super::captures::Capture;
-use super::lives::ITEM_COUNT;
-use super::writes::WRITE_KINDS;
-use crate::random_program::Draw;
-use crate::random_program::keys::KeyPool;
-use crate::random_program::large::{large_ascii, large_text};
 use lookback_machine::attribute::{Scalar, with_attributes};
 use lookback_machine::definition::{Definition, GLOBAL_INDEX, IndexDefinition, Projection};
 use lookback_machine::object::ImportFormat;
@@ -20,17 +14,24 @@ use lookback_machine::time::{BAND_S, DAY_S, EXPIRY_WAIT_S, HOUR_S, PERIOD_S_MIN}
 use lookback_machine::write::{ItemAction, LARGE};
 use lookback_machine::{Feature, Item, Known};
 
-pub(super) const SCENES: [fn(&mut Draw); 10] = [
-    Draw::every_kind_of_write_alone,
-    Draw::more_than_a_page,
-    Draw::more_than_a_thousand_items,
-    Draw::long_history,
-    Draw::heavy_history,
-    Draw::many_backups,
-    Draw::many_brief_lives,
-    Draw::items_that_expire,
-    Draw::steady_rhythms,
-    Draw::chain_of_increments,
+use super::captures::Capture;
+use super::lives::ITEM_COUNT;
+use super::writes::WRITE_KINDS;
+use crate::random_program::Generator;
+use crate::random_program::keys::KeyPool;
+use crate::random_program::large::{large_ascii, large_text};
+
+pub(super) const SCENES: [fn(&mut Generator); 10] = [
+    Generator::every_kind_of_write_alone,
+    Generator::more_than_a_page,
+    Generator::more_than_a_thousand_items,
+    Generator::long_history,
+    Generator::heavy_history,
+    Generator::many_backups,
+    Generator::many_brief_lives,
+    Generator::items_that_expire,
+    Generator::steady_rhythms,
+    Generator::chain_of_increments,
 ];
 
 /// Together they exceed a page of 1 MB, even if its last item may be beyond that.
@@ -55,7 +56,7 @@ const BRIEF_LIFE_COUNT: usize = 22;
 const RHYTHMS: [(i64, usize); 2] = [(HOUR_S, 26), (DAY_S, 33)];
 const INCREMENT_COUNT: usize = 3;
 
-impl Draw {
+impl Generator {
     /// Creates a table that is billed on demand, so that much data is not throttled. It has a sort key, and perhaps a
     /// small index.
     fn create_plain_table(&mut self) -> Name {
@@ -119,7 +120,7 @@ impl Draw {
         for capture in self.rng.sample(captures, 2 * ITEM_COUNT) {
             self.recover_capture(capture);
         }
-        self.draw_aftermath(table);
+        self.generate_aftermath(table);
     }
 
     fn more_than_a_page(&mut self) {

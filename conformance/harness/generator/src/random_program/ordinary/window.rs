@@ -2,16 +2,17 @@
 //!
 //! A service may trim its history only when it is written to, so a write follows each change and each long wait.
 
-use crate::random_program::Draw;
 use lookback_machine::operation::Operation::{self, Configure, Wait};
 use lookback_machine::operation::{Name, Setting, WindowEnd};
 use lookback_machine::random::Random;
 use lookback_machine::time::{BAND_S, DAY_S, HOUR_S, RETENTION_DAYS};
 
+use crate::random_program::Generator;
+
 /// How long before a capture may leave the window it is recovered. It leaves time for three jobs.
 const WINDOW_MARGIN_S: i64 = 5 * HOUR_S;
 
-impl Draw {
+impl Generator {
     /// Turns point-in-time recovery on without naming a period, even if it is on already.
     pub(super) fn turn_recovery_on(&mut self, table: Name) {
         if self.needs_recovery() {

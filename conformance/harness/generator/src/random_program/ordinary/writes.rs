@@ -4,17 +4,16 @@
 //! A service often handles one kind apart from the others, and a later write of another kind would hide what it has
 //! missed. So a kind comes alone, and never touches the first keys of a table, whose items stay as old as the table.
 
-use serde_json::json;
-
-use crate::random_program::large::large_text;
-use crate::random_program::{Draw, everyday};
 use lookback_machine::attribute::{Scalar, numbered_key, with_attributes};
 use lookback_machine::canonical::key_id;
 use lookback_machine::operation::{Name, Operation, Writers};
 use lookback_machine::random::Random;
 use lookback_machine::write::{AttributeEdit, ItemAction, ItemChange, ItemWrite, Route, WriteCondition};
 use lookback_machine::{Feature, Item};
+use serde_json::json;
 
+use crate::random_program::large::large_text;
+use crate::random_program::{Generator, everyday};
 use Change::{
     Add, Delete, EditList, EditMap, EditSet, Enlarge, Insert, Remove, Replace, Revert, SameSize, Set, Share, Upsert,
 };
@@ -139,7 +138,7 @@ impl WriteKind {
     }
 }
 
-impl Draw {
+impl Generator {
     /// Sends writes of a random kind. If they change nothing, another kind follows.
     pub(super) fn write_any_kind(&mut self, table: Name) {
         for kind in self.rng.shuffled(WRITE_KINDS.to_vec()) {

@@ -8,10 +8,10 @@
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use lookback_case_format::bind::Bindings;
 use lookback_case_format::bind::text::{Piece, pieces};
+use lookback_sequence::json::{child, only_field, repetition};
 use serde_json::{Value, json};
 
 use super::plain_values_like;
-use lookback_sequence::json::{child, only_field, repetition};
 
 /// A text with more bytes than this is *long*. One of its variants is a filler that is repeated to about the same
 /// length.

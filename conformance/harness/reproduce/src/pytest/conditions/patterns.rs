@@ -9,11 +9,11 @@
 //!
 //! In the Python code, `by_value` and `unordered` are functions of `helpers.py` that compare items as DynamoDB does.
 
+use lookback_sequence::json::{Json, operator};
 use serde_json::{Value, json};
 
 use super::{IfAbsent, ResponsePart, all_of, any_of, negation};
 use crate::pytest::values::{Python, PythonEncoding, joined};
-use lookback_sequence::json::{Json, operator};
 
 fn has_length(list: &ResponsePart, length: usize) -> String {
     format!("len({}) == {length}", list.value_or("[]"))

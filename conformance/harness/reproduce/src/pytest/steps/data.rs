@@ -9,13 +9,13 @@ use lookback_case_format::case::files::{Compress, POLICY_KEY};
 use lookback_case_format::case::{ExportStep, ItemsStep, PutStep};
 use lookback_findings::finding::Got;
 use lookback_findings::margins::INDEX_WITHIN_S;
+use lookback_sequence::json::{Json, any_string};
+use lookback_sequence::source::FLUSH;
+use lookback_sequence::step::{self, ItemLists, Step};
 use serde_json::Value;
 
 use super::TestWriter;
 use crate::pytest::values::{Python, PythonEncoding};
-use lookback_sequence::json::{Json, any_string};
-use lookback_sequence::source::FLUSH;
-use lookback_sequence::step::{self, ItemLists, Step};
 
 /// If both sides of a comparison together are longer, the expected list gets a variable, so that the assertion is not
 /// wrapped.

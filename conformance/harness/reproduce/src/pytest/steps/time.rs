@@ -1,18 +1,18 @@
 //! Writes the waits of a generated test, and the statement that skips a test which would take too long.
 //!
-//! Most waits only allow for DynamoDB's delays, such as the *lag* by which the latest restorable time trails the clock.
-//! An emulator has none of those, so a test shortens each wait to its `marks.timing.short_s`, unless the user asks for
-//! *full waits*.
+//! Most waits only allow for DynamoDB's delays, such as the *lag* by which the latest restorable time check logs the
+//! clock. An emulator has none of those, so a test shortens each wait to its `marks.timing.short_s`, unless the user
+//! asks for *full waits*.
 
 use lookback_case_format::case::Quantity;
 use lookback_case_format::program::build;
 use lookback_findings::margins::{DAY_S, LAG_WAIT_S};
+use lookback_sequence::sequence::Sequence;
+use lookback_sequence::step::Step;
 
 use super::TestWriter;
 use crate::pytest::values::quoted;
 use crate::timing;
-use lookback_sequence::sequence::Sequence;
-use lookback_sequence::step::Step;
 
 const MINUTE_S: f64 = 60.0;
 const HOUR_S: f64 = 60.0 * MINUTE_S;

@@ -7,10 +7,9 @@ use std::collections::BTreeSet;
 
 use lookback_case_format::case::CallStep;
 use lookback_case_format::program::Action;
-use lookback_client::Access;
 use lookback_client::Operation::{self, BatchWriteItem, GetItem, PutItem, TransactWriteItems};
 use lookback_client::body::item_writes;
-use lookback_client::{RawAnswer, Request};
+use lookback_client::{Access, RawAnswer, Request};
 use lookback_findings::equality::has;
 use lookback_findings::finding::{Finding, StepKind, Wanted};
 use lookback_findings::json::Json;
@@ -18,8 +17,8 @@ use lookback_findings::verdict::reason::Reason;
 use lookback_judge::journal::Stop;
 use lookback_judge::judge::agreement::key_names;
 use lookback_judge::judge::response::statement_errors;
-use lookback_judge::transcript::evidence::TableEvidence;
-use lookback_judge::transcript::key_of;
+use lookback_judge::tracker::evidence::TableEvidence;
+use lookback_judge::tracker::key_of;
 use serde_json::Value;
 
 use super::poll::Poll;
@@ -77,7 +76,7 @@ async fn past_write_of_items(session: &mut Session<'_>, step: &Action, stop: Sto
     if !(call.call.writes_items() && is_plain && is_judged) {
         return Err(stop);
     }
-    if session.transcript().is_none() {
+    if session.tracker().is_none() {
         return match call.call.access() {
             Access::Statement => past_rejected_statement(session, stop),
             _ => past_rejected_write(session, call, stop).await,
@@ -154,8 +153,8 @@ fn past_rejected_statement(session: &mut Session<'_>, stop: Stop) -> Result<(), 
 
 /// The name and the definition of a table that the case has created.
 fn definition_of(session: &Session<'_>, table: &str) -> Option<(String, Value)> {
-    if let Some(transcript) = session.transcript() {
-        let table = transcript.table(transcript.state_of(table)?)?;
+    if let Some(tracker) = session.tracker() {
+        let table = tracker.table(tracker.state_of(table)?)?;
         return Some((table.name.clone(), table.definition.clone()?));
     }
     let mut prepared = session.env.program.tables.iter();
@@ -238,7 +237,8 @@ pub async fn waits_for_busy_table(
     Ok(true)
 }
 
-/// A story calls GetItem only to learn whether an item is there. If that is rejected, a Scan supplies the response.
+/// A failure report calls GetItem only to learn whether an item is there. If that is rejected, a Scan supplies the
+/// response.
 pub async fn past_rejected_lookup(
     session: &mut Session<'_>,
     request: &Request,
@@ -272,7 +272,7 @@ pub async fn send_read(session: &mut Session<'_>, operation: Operation, input: &
         true => plain.clone(),
         false => Request::of(operation, input),
     };
-    let may_omit = is_consistent && session.transcript().is_some() && request.body != plain.body;
+    let may_omit = is_consistent && session.tracker().is_some() && request.body != plain.body;
     let answer = match session.send(request.clone()).await {
         Err(Stop::Unsupported(_)) if may_omit => return session.send(plain).await,
         answer => answer?,
@@ -288,7 +288,7 @@ pub async fn send_read(session: &mut Session<'_>, operation: Operation, input: &
         session.calls.last_exchange = last_exchange;
         return Ok(answer);
     }
-    if session.observers.controls.aside.is_none() {
+    if session.observers.source_scans.aside.is_none() {
         session.calls.detours.omits_consistent_read = true;
         session.record_mismatch(rejection);
     }

@@ -1,7 +1,7 @@
 //! Injects the [fault](lookback_case_format::case::fault) of a step, and then does what a client would do until the
 //! call has taken effect.
 //!
-//! The step gets one response, as if nothing had happened. So its expectations, the transcript and all later steps hold
+//! The step gets one response, as if nothing had happened. So its expectations, the tracker and all later steps hold
 //! as they are.
 //!
 //! | module | fault |
@@ -22,12 +22,12 @@ pub use restart::run_restart;
 
 use lookback_client::{Caller, RawAnswer, Request};
 
-use super::control::end_states;
 use super::session::Session;
+use super::source_scan::end_states;
 use crate::run::Answer;
 use lookback_case_format::case::fault::Fault;
 use lookback_judge::journal::Stop;
-use lookback_judge::transcript::Transcript;
+use lookback_judge::tracker::TableTracker;
 
 /// Sends the request of a step with its fault. If the service rejects it, the fault is kept for the next try of a poll.
 pub fn deliver<'s>(
@@ -61,7 +61,7 @@ async fn deliver_aside(session: &mut Session<'_>, fault: Fault, request: &Reques
 
 /// Keeps what the tables have shown so far from counting as evidence of what they hold after a restart.
 pub async fn end_states_at_restart(session: &mut Session<'_>) -> Result<(), Stop> {
-    let states = session.transcript().map(Transcript::states_ended_by_restart);
+    let states = session.tracker().map(TableTracker::states_ended_by_restart);
     end_states(session, states.unwrap_or_default(), true).await
 }
 

@@ -79,7 +79,7 @@ impl Meanwhile {
         position.is_some_and(|it| self.positions.contains(it))
     }
 
-    /// Whether the case has ended before the turn of writes that may have been sent ahead, of which the transcript
+    /// Whether the case has ended before the turn of writes that may have been sent ahead, of which the tracker
     /// knows nothing.
     pub fn has_ended_amid_writes(&self, at: &Cursor) -> bool {
         let position = at.path.first();

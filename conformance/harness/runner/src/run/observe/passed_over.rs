@@ -18,12 +18,10 @@ mod states;
 #[cfg(test)]
 mod tests;
 
-use lookback_client::Access;
-use lookback_client::Input;
 use lookback_client::Operation::{
     self, DescribeBackup, DescribeContinuousBackups, DescribeExport, DescribeImport, DescribeTable,
 };
-use lookback_client::Request;
+use lookback_client::{Access, Input, Request};
 use lookback_differential_fields::fields::description::source_table;
 use lookback_findings::finding::{Finding, Got, Wanted};
 use lookback_findings::json::Json;

@@ -7,8 +7,7 @@ use std::collections::BTreeSet;
 
 use lookback_case_format::program::Program;
 use lookback_checker::relations::{self, Exchange, Relations};
-use lookback_client::Operation;
-use lookback_client::{Caller, Request};
+use lookback_client::{Caller, Operation, Request};
 use lookback_findings::finding::{Finding, Got, Wanted};
 
 use crate::run::Answer;

@@ -13,12 +13,12 @@ use lookback_judge::journal::wire::{Received, RecordedRequest};
 use lookback_judge::journal::{Fact, Sender, SentCall, Stop, Weight};
 use serde_json::Value;
 
-use super::control::before_request;
 use super::detour::waits_for_busy_table;
 use super::faults::job_arn;
 use super::overtime::work_in_progress;
 use super::propagation;
 use super::session::Session;
+use super::source_scan::before_request;
 use crate::run::Answer;
 use crate::run::observe::cursor::Cursor;
 use crate::run::schedule::attempt::AmbiguousWrite;
@@ -73,7 +73,7 @@ impl Session<'_> {
     ///
     /// A long page of a Scan or a Query is left for its reader to parse.
     pub async fn send(&mut self, mut request: Request) -> Result<Answer, Stop> {
-        request.caller = self.observers.controls.aside.unwrap_or(request.caller);
+        request.caller = self.observers.source_scans.aside.unwrap_or(request.caller);
         self.exchange(&request, None).await
     }
 
@@ -95,7 +95,7 @@ impl Session<'_> {
         let is_interrupted = written.is_some() && self.calls.fault.is_some_and(|it| it.shutdown().is_some());
         let before = before_request(self, request).await?;
         save_before_sending(self.env, &self.resources.prefix, request)?;
-        let is_of_step = self.observers.controls.aside.is_none();
+        let is_of_step = self.observers.source_scans.aside.is_none();
         let shared = Arc::new(request.clone());
         if is_of_step {
             self.note(Fact::Requested(shared.clone()));
@@ -202,7 +202,7 @@ impl Session<'_> {
     /// Adds a response that is about to be retried to `errors`, if it has HTTP 5xx.
     fn note_server_error(&mut self, request: &Request, is_own: bool, answer: &Answer, errors: &mut ServerErrors) {
         let error = |wanted| Finding::new(Place::Status, Wanted::words(wanted), answer.into());
-        if answer.raw.status == 500 && self.observers.controls.aside.is_none() {
+        if answer.raw.status == 500 && self.observers.source_scans.aside.is_none() {
             let error = error("its regular response");
             errors.retried = Some(self.of_any_step(request.operation, error));
         }
@@ -231,7 +231,7 @@ impl Session<'_> {
 
     async fn send_once(&mut self, request: &Request, is_own: bool) -> Result<Answer, Stop> {
         self.calls.last_exchange = Some((request.clone(), None));
-        let raw = match self.observers.controls.aside {
+        let raw = match self.observers.source_scans.aside {
             Some(_) => self.env.call(request).await,
             None => self.calls.meanwhile.call(self.env, request).await,
         };
@@ -240,9 +240,9 @@ impl Session<'_> {
             let answer = raw.clone().map(Received::of).map_err(Into::into);
             Box::new((RecordedRequest::of(request), answer))
         };
-        let is_of_step = self.observers.controls.aside.is_none();
+        let is_of_step = self.observers.source_scans.aside.is_none();
         self.note(Fact::Call(SentCall {
-            sender: if is_of_step { Sender::Step } else { Sender::Control },
+            sender: if is_of_step { Sender::Step } else { Sender::SourceScan },
             operation: request.operation,
             is_ok: raw.as_ref().is_ok_and(|it| it.status == 200),
             wire: self.env.journal.is_recorded().then(wire),

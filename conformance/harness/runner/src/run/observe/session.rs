@@ -2,14 +2,13 @@
 
 use lookback_case_format::bind::Bindings;
 use lookback_case_format::pattern::difference::shortened;
-use lookback_client::Caller;
-use lookback_client::Operation;
+use lookback_client::{Caller, Operation};
 use lookback_differential_fields::fields::FieldComparison;
 use lookback_findings::finding::{Finding, Findings, Got, StepId, Wanted};
-use lookback_findings::verdict::trail::CheckSubject;
+use lookback_findings::verdict::check_log::CheckSubject;
 use lookback_judge::journal::{Fact, Stop, Weight};
 use lookback_judge::judge::insight;
-use lookback_judge::transcript::{State, Transcript};
+use lookback_judge::tracker::{State, TableTracker};
 
 use super::assembled::{self, Assembled};
 use super::calls::{Calls, Exchange};
@@ -64,16 +63,16 @@ impl<'a> Session<'a> {
     }
 
     /// `None` if the case takes no recovery path.
-    pub fn transcript(&self) -> Option<&Transcript> {
-        self.observers.transcript()
+    pub fn tracker(&self) -> Option<&TableTracker> {
+        self.observers.tracker()
     }
 
-    pub fn knows(&self, question: impl FnOnce(&Transcript) -> bool) -> bool {
-        self.transcript().is_some_and(question)
+    pub fn knows(&self, question: impl FnOnce(&TableTracker) -> bool) -> bool {
+        self.tracker().is_some_and(question)
     }
 
     pub fn state_of(&self, table: &str) -> Option<State> {
-        self.transcript()?.state_of(table)
+        self.tracker()?.state_of(table)
     }
 
     /// Notes that the current step has made its check.
@@ -100,7 +99,7 @@ impl<'a> Session<'a> {
             last_exchange: self.calls.last_exchange.take(),
             ambiguous_write: self.attempt.ambiguous_write.take(),
             transient_status: self.attempt.transient_status.take(),
-            aside: self.observers.controls.aside.replace(caller),
+            aside: self.observers.source_scans.aside.replace(caller),
         }
     }
 
@@ -108,7 +107,7 @@ impl<'a> Session<'a> {
         self.calls.last_exchange = was.last_exchange;
         self.attempt.ambiguous_write = was.ambiguous_write;
         self.attempt.transient_status = was.transient_status;
-        self.observers.controls.aside = was.aside;
+        self.observers.source_scans.aside = was.aside;
     }
 
     /// These findings at the current step, with the last request and its response.

@@ -1,7 +1,7 @@
 //! Finds out whether a wrong read of a restored or imported table is the fault of that recovery.
 //!
 //! The read is repeated on a *stand-in*: a table that was filled by ordinary writes. One kind is the
-//! [twin](lookback_judge::transcript::twin).
+//! [twin](lookback_judge::tracker::twin).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,14 +13,14 @@ use lookback_findings::finding::{Findings, reads_items};
 use lookback_judge::blame::reads::{Repeated, StandIn};
 use lookback_judge::journal::Stop;
 use lookback_judge::judge::wrong::{ComparedItems, FoundItem};
-use lookback_judge::transcript::control::Control;
-use lookback_judge::transcript::evidence::TableEvidence;
-use lookback_judge::transcript::twin::{BATCH_ITEMS_MAX, Twin, TwinEvent, TwinRecipe, names_table, renamed};
-use lookback_judge::transcript::{State, Table};
+use lookback_judge::tracker::evidence::TableEvidence;
+use lookback_judge::tracker::source_scan::SourceScan;
+use lookback_judge::tracker::twin::{BATCH_ITEMS_MAX, Twin, TwinEvent, TwinRecipe, names_table, renamed};
+use lookback_judge::tracker::{State, Table};
 use serde_json::{Value, json};
 
-use super::control::read_control;
 use super::session::Session;
+use super::source_scan::scan_source;
 use crate::run::TABLE_WITHIN_S;
 use crate::run::observe::reads::{delete_item, put_item};
 use crate::run::steps::call::run_call;
@@ -38,40 +38,40 @@ pub struct Twins {
 
 pub(super) async fn read_twin(session: &mut Session<'_>, twin: Twin) {
     let was = session.step_aside(Caller::Own);
-    let control = async {
+    let source_scan = async {
         let name = name_of_twin(session, twin).await?;
-        let read = read_control(session, Caller::Own, &name, twin.state, !twin.is_sample);
-        let mut control = read.await?;
-        control.has_gaps |= session.observers.controls.twins.incomplete.contains(&name);
-        Some(control)
+        let read = scan_source(session, Caller::Own, &name, twin.state, !twin.is_sample);
+        let mut source_scan = read.await?;
+        source_scan.has_gaps |= session.observers.source_scans.twins.incomplete.contains(&name);
+        Some(source_scan)
     };
-    let control = control.await;
+    let source_scan = source_scan.await;
     session.step_back(was);
-    session.note(TableEvidence::ReadTwin(twin, control.map(Into::into)));
+    session.note(TableEvidence::ReadTwin(twin, source_scan.map(Into::into)));
 }
 
 /// The name of a twin, which is made if it does not exist.
 async fn name_of_twin(session: &mut Session<'_>, twin: Twin) -> Option<String> {
-    if let Some(name) = session.observers.controls.twins.names.get(&twin) {
+    if let Some(name) = session.observers.source_scans.twins.names.get(&twin) {
         return Some(name.clone());
     }
     let name = next_twin_name(session);
-    let recipe = session.transcript()?.recipe(twin, &name)?;
+    let recipe = session.tracker()?.recipe(twin, &name)?;
     fill(session, &name, twin.state, recipe).await?;
-    let twins = &mut session.observers.controls.twins;
+    let twins = &mut session.observers.source_scans.twins;
     twins.names.insert(twin, name.clone());
     Some(name)
 }
 
 fn next_twin_name(session: &mut Session<'_>) -> String {
-    let twins = &mut session.observers.controls.twins;
+    let twins = &mut session.observers.source_scans.twins;
     twins.count += 1;
     format!("{}-live-{}", session.resources.prefix, twins.count)
 }
 
 /// Creates and fills a table like that of `state`.
 async fn fill(session: &mut Session<'_>, name: &str, state: State, recipe: TwinRecipe) -> Option<()> {
-    let table = session.transcript()?.table(state)?;
+    let table = session.tracker()?.table(state)?;
     let key_names = table.key_names();
     let mut definition = table.definition.clone()?;
     let fields = definition.as_object_mut()?;
@@ -90,10 +90,10 @@ async fn fill(session: &mut Session<'_>, name: &str, state: State, recipe: TwinR
         true => Vec::new(),
         false => session.scan(name, None).await.unwrap_or_default(),
     };
-    let start = Control::of_scan(key_names.clone(), Ok(scan));
+    let start = SourceScan::of_scan(key_names.clone(), Ok(scan));
     for item in &recipe.items {
         if !are_equal(start.item(item).flatten(), Some(item)) && !try_write(session, put_item(name, item)).await.ok()? {
-            let twins = &mut session.observers.controls.twins;
+            let twins = &mut session.observers.source_scans.twins;
             twins.incomplete.insert(name.to_owned());
         }
     }
@@ -101,7 +101,7 @@ async fn fill(session: &mut Session<'_>, name: &str, state: State, recipe: TwinR
         let writes = match event {
             TwinEvent::Write(write) => vec![write],
             TwinEvent::Expiry(expiry) => {
-                let own = Control::of_scan(key_names.clone(), Ok(session.scan(name, None).await.ok()?));
+                let own = SourceScan::of_scan(key_names.clone(), Ok(session.scan(name, None).await.ok()?));
                 let deletion = |key| delete_item(name, key);
                 expiry.keys_in(&own).into_iter().map(deletion).collect()
             }
@@ -130,22 +130,22 @@ pub async fn next_stand_in(
 ) -> Option<(StandIn, String)> {
     let state = repeated.state?;
     while let Some(stand_in) = repeated.next_stand_in() {
-        let transcript = session.transcript()?;
-        let copy = transcript.table(state)?;
-        let source = transcript.source_of(state)?;
+        let tracker = session.tracker()?;
+        let copy = tracker.table(state)?;
+        let source = tracker.source_of(state)?;
         let name = match (stand_in, source.states.as_slice()) {
-            (StandIn::Source, [original]) if transcript.write_count(state) == 0 => {
-                let original = transcript
+            (StandIn::Source, [original]) if tracker.write_count(state) == 0 => {
+                let original = tracker
                     .readable(*original)
                     .filter(|it| it.source.is_none() && it.caller == Caller::Own && it.definition == copy.definition);
                 original.map(|it| it.name.clone())
             }
             (StandIn::Source, _) => None,
-            (StandIn::Twin, _) => name_of_twin(session, transcript.twin_of(state)).await,
+            (StandIn::Twin, _) => name_of_twin(session, tracker.twin_of(state)).await,
             (StandIn::Refilled, _) => {
                 let copy_name = copy.name.clone();
                 let caller = copy.caller;
-                let mut items = read_control(session, caller, &copy_name, state, true).await?;
+                let mut items = scan_source(session, caller, &copy_name, state, true).await?;
                 items.add(more_items.to_vec(), true);
                 let name = next_twin_name(session);
                 let recipe = TwinRecipe::of(items.items().cloned().collect());
@@ -167,8 +167,8 @@ pub async fn repeat_read(session: &mut Session<'_>, step: &Action, findings: &mu
         return;
     };
     let is_read = |it: &Table| it.caller == request.caller && names_table(request, &it.name);
-    let transcript = session.transcript();
-    let table = transcript.and_then(|it| it.tables().rfind(|(_, it)| is_read(it)));
+    let tracker = session.tracker();
+    let table = tracker.and_then(|it| it.tables().rfind(|(_, it)| is_read(it)));
     let (state, name) = table.map(|(state, it)| (state, it.name.clone())).unzip();
     let compared = |it: &Findings| Vec::from_iter(it.0.iter().map(ComparedItems::of_response));
     let found = compared(findings);
@@ -181,7 +181,7 @@ pub async fn repeat_read(session: &mut Session<'_>, step: &Action, findings: &mu
         }
     }
     session.step_back(was);
-    let blames = repeated.blames(session.transcript());
+    let blames = repeated.blames(session.tracker());
     for (finding, blamed) in findings.0.iter_mut().zip(blames.concat()) {
         finding.blamed = blamed;
     }

@@ -7,17 +7,16 @@
 use lookback_case_format::bind::mentions;
 use lookback_case_format::program::Action;
 use lookback_case_format::recovery_paths;
-use lookback_client::Access;
 use lookback_client::Operation::{
     self, CreateBackup, DeleteBackup, DeleteResourcePolicy, DisableKinesisStreamingDestination,
     EnableKinesisStreamingDestination, PutResourcePolicy, TagResource, UntagResource, UpdateContinuousBackups,
     UpdateContributorInsights, UpdateKinesisStreamingDestination, UpdateTable,
 };
-use lookback_client::Request;
+use lookback_client::{Access, Request};
 use lookback_findings::json::Json;
 use lookback_findings::verdict::reason::ReasonKind;
 use lookback_judge::journal::Stop;
-use lookback_judge::transcript::evidence::TableEvidence;
+use lookback_judge::tracker::evidence::TableEvidence;
 use serde_json::json;
 
 use super::env::Env;
@@ -80,7 +79,7 @@ pub async fn past_unoffered(session: &mut Session<'_>, step: &Action, stop: Stop
 }
 
 /// A service without a switch for point-in-time recovery may always have it. So the runner goes on as if that call had
-/// succeeded, and reads the controls without which a wrong export could not be blamed.
+/// succeeded, and reads the source scans without which a wrong export could not be blamed.
 async fn assume_recovery(session: &mut Session<'_>, step: &Action) -> Result<(), Stop> {
     if let Some((operation @ UpdateContinuousBackups, input)) = step.request() {
         let request = Request::of(operation, &session.value(input).await?);

@@ -62,8 +62,8 @@ pub struct AttemptPlan {
     /// Whether an export starts only after the others under its prefix have ended.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub separates_exports: bool,
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub reads_bulk_controls: bool,
+    #[serde(rename = "reads_bulk_controls", default, skip_serializing_if = "std::ops::Not::not")]
+    pub scans_bulk_sources: bool,
     /// The findings that show the losses of the attempt before.
     #[serde(skip)]
     earlier_losses: Vec<Finding>,
@@ -157,7 +157,7 @@ fn may_be_chance(run: &CaseResult) -> bool {
     let findings = Vec::from_iter(run.failure.iter().flat_map(Findings::counted));
     let of_paths = findings.iter().filter(|it| it.recovery_path().is_some());
     let mut insights = of_paths.filter_map(|it| it.insight.as_ref()).peekable();
-    insights.peek().is_some() && insights.all(|it| matches!(it, Insight::Story { names_cause, .. } if !names_cause))
+    insights.peek().is_some() && insights.all(|it| matches!(it, Insight::Scenario { names_cause, .. } if !names_cause))
 }
 
 /// Whether the `later` findings have all wrong items of an `earlier` one, at the same step and place.
@@ -192,13 +192,13 @@ impl Attempt {
         }
         let Unrepeated { findings } = journal.input("unrepeated", Unrepeated { findings });
         // An attempt that has ended before the comparison says nothing about it.
-        let was_compared = findings.iter().any(|it| run.trail.has_passed(&it.step.position));
+        let was_compared = findings.iter().any(|it| run.check_log.has_passed(&it.step.position));
         all.0.extend(findings);
         run.failed(all, was_compared.then(|| UNREPEATED.to_owned()))
     }
 
     /// Finalises the result of this attempt, and requests another attempt if that could give a reliable verdict.
-    pub fn conclude(&mut self, env: Env<'_>, can_read_controls: bool, run: CaseResult) -> CaseResult {
+    pub fn conclude(&mut self, env: Env<'_>, can_scan_sources: bool, run: CaseResult) -> CaseResult {
         if matches!(run.verdict, Verdict::Pass | Verdict::Unspecified) || env.options.is_interrupted() {
             return run;
         }
@@ -210,11 +210,11 @@ impl Attempt {
             self.next_plan = Some(AttemptPlan { server_error_streak: None, duration_check, ..self.plan.clone() });
             return run;
         }
-        let may_add_controls = !self.plan.reads_bulk_controls && can_read_controls && !env.policy().spares_blame;
-        let lacks_controls = env.program.has_bulk_data() && run.lacks_controls();
+        let may_add_source_scans = !self.plan.scans_bulk_sources && can_scan_sources && !env.policy().spares_blame;
+        let lacks_source_scans = env.program.has_bulk_data() && run.lacks_source_scans();
         let needs_repetition = env.policy().repeats_unexplained_loss && may_be_chance(&run);
-        if may_add_controls && (lacks_controls || needs_repetition) {
-            self.next_plan = Some(AttemptPlan { reads_bulk_controls: true, ..self.plan.clone() });
+        if may_add_source_scans && (lacks_source_scans || needs_repetition) {
+            self.next_plan = Some(AttemptPlan { scans_bulk_sources: true, ..self.plan.clone() });
         }
         run
     }

@@ -4,8 +4,7 @@ use std::time::Instant;
 
 use lookback_case_format::case::{Case, Expectation, Raw};
 use lookback_case_format::program::{Action, Program};
-use lookback_client::Operation;
-use lookback_client::{Need, Target};
+use lookback_client::{Need, Operation, Target};
 use lookback_findings::finding::StepId;
 use lookback_findings::verdict::reason::{Prerequisite, Reason};
 use lookback_findings::verdict::{CaseResult, Verdict};
@@ -15,10 +14,10 @@ use lookback_stored_files::recording::JournalWriter;
 
 use super::attempt::{self, AttemptPlan};
 use super::outage::{PROCESS_ENDED, Watch};
-use crate::run::observe::control::check_sources;
 use crate::run::observe::env::Env;
 use crate::run::observe::passed_over::judge_passed_over;
 use crate::run::observe::session::Session;
+use crate::run::observe::source_scan::check_sources;
 use crate::run::steps::notes::note_outcome;
 use crate::run::steps::prepare::prepare;
 use crate::run::steps::step::run_steps;
@@ -118,15 +117,15 @@ async fn finish_attempt(
     run: CaseResult,
 ) -> (CaseResult, Option<AttemptPlan>) {
     let env = session.env;
-    let can_read_controls = session.transcript().is_some();
+    let can_scan_sources = session.tracker().is_some();
     let attempt = &mut session.attempt;
     let mut run = match outage {
         Some(_) => run,
-        None => attempt.conclude(env, can_read_controls, run),
+        None => attempt.conclude(env, can_scan_sources, run),
     };
-    let keeps_variables = env.policy().keeps_variables && run.trail.calls.is_complete;
-    run.trail.variables = keeps_variables.then(|| session.bindings.values().clone());
-    run.trail.was_restarted = env.instance.is_some_and(|it| it.was_restarted() || env.program.has_restarts());
+    let keeps_variables = env.policy().keeps_variables && run.check_log.calls.is_complete;
+    run.check_log.variables = keeps_variables.then(|| session.bindings.values().clone());
+    run.check_log.was_restarted = env.instance.is_some_and(|it| it.was_restarted() || env.program.has_restarts());
     let mut run = attempt.with_unrepeated(env.journal, run);
     let next_plan = attempt.next_plan.take();
     env.journal.note(Fact::CleanUp);

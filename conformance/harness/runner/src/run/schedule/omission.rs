@@ -3,11 +3,11 @@
 //!
 //! That request may have changed anything. So the case starts again under new names, and from then on undoes such
 //! writes. Where that is not possible, it starts again without the request. The verdict stays that of the first
-//! attempt, and only its trail grows.
+//! attempt, and only its check log grows.
 
 use lookback_case_format::program::{Action, Program};
 use lookback_findings::finding::Findings;
-use lookback_findings::verdict::trail::RunEnding;
+use lookback_findings::verdict::check_log::RunEnding;
 
 use super::attempt::{self, AttemptPlan};
 use crate::run::observe::env::Env;
@@ -21,7 +21,7 @@ pub(super) async fn run(env: Env<'_>, number: usize) -> Result<CaseResult, Targe
     let mut plan = AttemptPlan::default();
     plan.omitted.clone_from(&env.options.omitted);
     let mut first = Box::pin(attempt::run(env, number, plan.clone())).await?;
-    while let Some(RunEnding::NotRejected { position, can_be_watched }) = &first.trail.ending
+    while let Some(RunEnding::NotRejected { position, can_be_watched }) = &first.check_log.ending
         && env.policy().makes_every_check
         && plan.omitted.len() < OMITTED_MAX
     {
@@ -33,7 +33,7 @@ pub(super) async fn run(env: Env<'_>, number: usize) -> Result<CaseResult, Targe
         let number = number + (plan.omitted.len() + usize::from(plan.is_watching)) * attempt::NUMBER_SPAN;
         let later = Box::pin(attempt::run(env, number, plan.clone())).await?;
         let findings = later.failure.iter().flat_map(Findings::counted).collect();
-        first.trail.continue_with(later.trail, findings);
+        first.check_log.continue_with(later.check_log, findings);
         first.leftovers.extend(later.leftovers);
         first.losses.extend(later.losses);
         first.took_s += later.took_s;

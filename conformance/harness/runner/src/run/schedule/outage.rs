@@ -1,7 +1,7 @@
 //! Ends a case when its service goes down, and keeps that as a finding.
 //!
 //! A service that does not come back from a restart fails the case at once. A crash may be the work of another case, so
-//! it waits in the trail until the case has run alone. Either fails the run as an incident, whatever becomes of the
+//! it waits in the check log until the case has run alone. Either fails the run as an incident, whatever becomes of the
 //! case.
 
 use std::time::{Duration, Instant};
@@ -73,7 +73,7 @@ impl<'a> Watch<'a> {
         instance.outage_after(count)
     }
 
-    /// Puts an outage into the trail, with what the steps before it have found.
+    /// Puts an outage into the check log, with what the steps before it have found.
     pub fn note(self, run: &mut CaseResult, outage: Outage, step: &StepId) {
         if let Some((instance, _)) = self.instance {
             instance.note_case_of_outage(&run.id);
@@ -89,6 +89,6 @@ impl<'a> Watch<'a> {
         let mut failure = Findings(vec![finding]).in_step(step);
         (self.env.journal.current()).attach_events(self.env.program, &mut failure.0);
         let failure = failure_up_to_step(self.env.program, step.index, failure, run);
-        run.trail.outage = Some(failure);
+        run.check_log.outage = Some(failure);
     }
 }

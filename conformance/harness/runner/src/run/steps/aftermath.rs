@@ -10,11 +10,11 @@ use lookback_client::{Caller, Request};
 use lookback_findings::equality::{has, items_equal, unmatched};
 use lookback_findings::finding::{Aspect, Finding, Got, Place, Read, Wanted};
 use lookback_findings::json::Json;
-use lookback_findings::verdict::trail::CheckSubject;
+use lookback_findings::verdict::check_log::CheckSubject;
 use lookback_judge::journal::{Fact, Weight};
 use lookback_judge::judge::agreement::{key_names, key_of};
 use lookback_judge::judge::generated::format_brief;
-use lookback_judge::transcript::twin::names_table;
+use lookback_judge::tracker::twin::names_table;
 use serde_json::{Value, json};
 
 use crate::run::CreatedResources;

@@ -15,7 +15,7 @@ use lookback_judge::journal::Stop;
 use lookback_judge::judge::agreement;
 use lookback_judge::judge::listed::{self, ListedItems};
 use lookback_judge::judge::wrong::ComparedItems;
-use lookback_judge::transcript::State;
+use lookback_judge::tracker::State;
 use serde_json::Value;
 
 use super::items::compare_listed;
@@ -49,7 +49,7 @@ pub(super) async fn check_agreement(
         }
     }
     session.step_back(was);
-    let mut blames = repeated.blames(session.transcript()).concat();
+    let mut blames = repeated.blames(session.tracker()).concat();
     // It may lack the very items that would have shown the same defect.
     for blamed in &mut blames {
         if live_disagrees && *blamed == Blamed::Step {
@@ -80,8 +80,8 @@ async fn compare_with_scan(
         }
         scanned => scanned?,
     };
-    let transcript = session.transcript().ok_or_else(keys_are_unknown)?;
-    let known = transcript.table(state).ok_or_else(keys_are_unknown)?;
+    let tracker = session.tracker().ok_or_else(keys_are_unknown)?;
+    let known = tracker.table(state).ok_or_else(keys_are_unknown)?;
     let exactly = |items: Vec<Value>| ListedItems { are: items.into(), contain: Value::Null, lack: Value::Null };
     if let Some(name) = index {
         let definition = known.definition.as_ref().ok_or_else(keys_are_unknown)?;
@@ -90,7 +90,7 @@ async fn compare_with_scan(
         return compare_listed(session, table, index, &expected, within_s).await;
     }
     // A key that the Scan lacks may still be found.
-    let written = Vec::from_iter(transcript.keys(state, &Vec::new).into_values());
+    let written = Vec::from_iter(tracker.keys(state, &Vec::new).into_values());
     let names = known.key_names();
     let mut keys = agreement::keys(&names, scanned.iter().chain(&written));
     keys.truncate(LOOKUPS_MAX);

@@ -12,10 +12,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use lookback_client::Operation;
 use lookback_client::Operation::{DeleteTable, DescribeContinuousBackups, UpdateContinuousBackups, UpdateTimeToLive};
 use lookback_client::wait::Wait;
-use lookback_client::{Caller, Request, retry};
+use lookback_client::{Caller, Operation, Request, retry};
 use lookback_findings::json::Json;
 use lookback_findings::margins::{DAY_S, EXPIRY_WAIT_S_MIN, NO_LAG_WAIT_S, WINDOW_EXTENSION_S_MAX, WINDOW_WAITS_S};
 use lookback_findings::verdict::reason::ReasonKind;
@@ -23,9 +22,9 @@ use lookback_judge::journal::Stop;
 use serde_json::{Value, json};
 
 use crate::run::Answer;
-use crate::run::observe::control::end_states;
 use crate::run::observe::env::Env;
 use crate::run::observe::session::Session;
+use crate::run::observe::source_scan::end_states;
 
 /// One of the [`WINDOW_WAITS_S`] ends only when the recovery window has passed its start by so much. That is what the
 /// shortest of them leaves after DynamoDB's lag, less a second for rounding.
@@ -175,8 +174,8 @@ pub async fn pass_expiry(session: &mut Session<'_>, seconds: f64) -> Result<f64,
     let env = session.env;
     let journal = env.journal;
     let is_long = seconds >= EXPIRY_WAIT_S_MIN;
-    if is_long && let Some(transcript) = session.transcript() {
-        let ended = transcript.states_ended_by_expiry();
+    if is_long && let Some(tracker) = session.tracker() {
+        let ended = tracker.states_ended_by_expiry();
         end_states(session, ended, true).await?;
     }
     let awaits_expiry = is_long && session.resources.timed.may_see_expiry(env);

@@ -1,10 +1,8 @@
 //! Whether a case can go on after a step has failed, and with which values.
 
 use lookback_case_format::program::Action;
-use lookback_client::Access;
-use lookback_client::Input;
 use lookback_client::Operation::{DescribeBackup, DescribeExport, DescribeImport, DescribeTable, ListBackups};
-use lookback_client::Request;
+use lookback_client::{Access, Input, Request};
 use lookback_findings::finding::{Finding, Tier};
 use lookback_findings::json::{Json as _, anywhere};
 use serde_json::Value;

@@ -9,9 +9,9 @@ use lookback_client::Operation::DescribeExport;
 use lookback_client::ledger::Resource;
 use lookback_client::s3::S3Error;
 use lookback_client::{Caller, Request};
+use lookback_findings::failure_report::S3File;
 use lookback_findings::finding::{Finding, Got, StepId, StepKind, Wanted};
 use lookback_findings::json::Json;
-use lookback_findings::story::S3File;
 use lookback_judge::blame::trace::BlamedRead;
 use lookback_judge::blame::{self, indirect};
 use lookback_judge::journal::{Fact, Stop};
@@ -19,16 +19,16 @@ use lookback_judge::judge::export_content::ExportContent;
 use lookback_judge::judge::listed::{ListedItems, compare_records};
 use lookback_judge::judge::wrong::ComparedItems;
 use lookback_judge::judge::{export_files, insight};
-use lookback_judge::transcript::KnownItems;
+use lookback_judge::tracker::KnownItems;
 use serde_json::{Value, json};
 
 use super::export_files::read_export;
 use super::files::{check_s3_data, fail_on_files, into_answer, s3_error};
 use super::generated::export::export_check;
 use crate::run::observe::assembled::Assembled;
-use crate::run::observe::control::blames;
 use crate::run::observe::poll::Poll;
 use crate::run::observe::session::Session;
+use crate::run::observe::source_scan::blames;
 
 /// The default time limit for the export to complete (`within_s`), in seconds.
 pub const EXPORT_WITHIN_S: f64 = 1800.0;
@@ -108,7 +108,7 @@ async fn check_export(session: &mut Session<'_>, step: &ExportStep, arn: &str) -
     if let Err(Stop::Fail(findings)) = &mut checked {
         findings.0.iter_mut().for_each(|it| absent.explain(it));
         if is_readable {
-            indirect::of_pattern(session.transcript(), arn, findings);
+            indirect::of_pattern(session.tracker(), arn, findings);
         }
     }
     checked?;
@@ -135,10 +135,10 @@ async fn explain(
     let mut blames = blames(session, BlamedRead::Export(arn), compared, expected).await;
     let expects_read = step.lists().any(|(_, list)| list.is_string());
     let mut of_earlier_read = None;
-    if expects_read && let Some(transcript) = session.transcript() {
+    if expects_read && let Some(tracker) = session.tracker() {
         let index = session.at.index().unwrap_or(0);
-        let reads = indirect::earlier_reads(transcript, program, index, &session.bindings);
-        of_earlier_read = indirect::beside_earlier_reads(transcript, arn, &reads, compared, &mut blames);
+        let reads = indirect::earlier_reads(tracker, program, index, &session.bindings);
+        of_earlier_read = indirect::beside_earlier_reads(tracker, arn, &reads, compared, &mut blames);
     }
     let list = step.are.as_ref().or(step.changes.as_ref());
     let list = list.and_then(Value::as_array).map(Vec::as_slice);

@@ -40,8 +40,8 @@ pub async fn explain_by_import(session: &mut Session<'_>, step: &Action, finding
 /// The code and the message of the import that made `table`, if it has failed unexpectedly.
 async fn failure_of_import(session: &mut Session<'_>, table: &str) -> Option<[String; 2]> {
     let table = session.text(table).await.ok()?;
-    let transcript = session.transcript()?;
-    let arn = &transcript.table(transcript.state_of(&table)?)?.import_arn;
+    let tracker = session.tracker()?;
+    let arn = &tracker.table(tracker.state_of(&table)?)?.import_arn;
     let input = json!({ "ImportArn": arn.as_ref()? });
     let request = Request::of(DescribeImport, &input);
     let answer = session.send(request).await.ok()?;

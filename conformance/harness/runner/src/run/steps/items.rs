@@ -11,14 +11,14 @@ use lookback_judge::journal::Stop;
 use lookback_judge::judge::insight;
 use lookback_judge::judge::listed::{self, ListedItems};
 use lookback_judge::judge::wrong::ComparedItems;
-use lookback_judge::transcript::KnownItems;
+use lookback_judge::tracker::KnownItems;
 use serde_json::json;
 
 use super::agreement::check_agreement;
 use super::generated::table::check_table;
-use crate::run::observe::control::{blames, note_expected};
 use crate::run::observe::poll::Poll;
 use crate::run::observe::session::Session;
+use crate::run::observe::source_scan::{blames, note_expected};
 use crate::run::observe::twins::next_stand_in;
 
 pub async fn run_items(session: &mut Session<'_>, step: &ItemsStep) -> Result<(), Stop> {
@@ -68,7 +68,7 @@ pub async fn run_items(session: &mut Session<'_>, step: &ItemsStep) -> Result<()
             }
         }
         session.step_back(was);
-        repeated.blames(session.transcript()).concat()
+        repeated.blames(session.tracker()).concat()
     };
     let note = step.note.as_deref();
     let list = step.are.as_deref();

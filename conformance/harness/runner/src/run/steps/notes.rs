@@ -6,7 +6,7 @@ use lookback_case_format::recovery_paths::compares_data;
 use lookback_client::Input;
 use lookback_findings::finding::{Finding, Got, Wanted};
 use lookback_findings::json::Json;
-use lookback_findings::verdict::trail::TrailExchange;
+use lookback_findings::verdict::check_log::LoggedExchange;
 use lookback_judge::journal::{Fact, Stop, Weight};
 
 use crate::run::observe::session::Session;
@@ -19,7 +19,7 @@ pub fn note_outcome(session: &mut Session<'_>, outcome: &Result<(), Stop>) {
     if let Some((request, answer)) = &session.calls.last_exchange
         && session.env.policy().makes_every_check
     {
-        session.note(Fact::Exchange(TrailExchange::of(request, answer.as_ref())));
+        session.note(Fact::Exchange(LoggedExchange::of(request, answer.as_ref())));
     }
     let (wanted, got) = match (outcome, &session.calls.last_exchange) {
         (Ok(()), _) => return session.note_checked(),

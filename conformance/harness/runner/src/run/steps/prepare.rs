@@ -69,9 +69,9 @@ pub async fn prepare(session: &mut Session<'_>) -> Result<(), Stop> {
             let request = put_item(&table_name, &item);
             let answer = session.send(request.clone()).await?;
             match check_preparation_succeeded(session, &request, &answer) {
-                // The control will show that the live table lacks this item.
+                // The source scan will show that the live table lacks this item.
                 Err(Stop::Fail(rejection))
-                    if session.transcript().is_some() && session.env.program.unspecified.is_none() =>
+                    if session.tracker().is_some() && session.env.program.unspecified.is_none() =>
                 {
                     note_misanswered(session);
                     session.record_mismatch(rejection)
@@ -130,7 +130,7 @@ fn check_preparation_succeeded(session: &Session<'_>, request: &Request, answer:
 /// rejection that calls the request invalid.
 async fn prepare_table(session: &mut Session<'_>, definition: &Value) -> Result<(), Stop> {
     let stop = match create_table(session, definition).await {
-        Err(stop @ (Stop::Fail(_) | Stop::Unsupported(_))) if session.transcript().is_some() => stop,
+        Err(stop @ (Stop::Fail(_) | Stop::Unsupported(_))) if session.tracker().is_some() => stop,
         outcome => return outcome,
     };
     for omitted in OmittedIndexes::to_try(session.env.program, definition) {

@@ -6,10 +6,9 @@
 
 use std::collections::BTreeMap;
 
-use lookback_client::Input;
 use lookback_client::Operation::ExportTableToPointInTime;
 use lookback_client::s3::ListedObject;
-use lookback_client::{Caller, Request};
+use lookback_client::{Caller, Input, Request};
 use lookback_judge::journal::Stop;
 use serde_json::Value;
 

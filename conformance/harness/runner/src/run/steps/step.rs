@@ -8,7 +8,7 @@ use lookback_case_format::program::Action;
 use lookback_findings::sync::lock;
 use lookback_judge::journal::{Fact, Stop, Weight};
 use lookback_judge::judge::response;
-use lookback_judge::transcript::evidence::TableEvidence;
+use lookback_judge::tracker::evidence::TableEvidence;
 
 use super::aftermath;
 use super::call::run_call;
@@ -24,11 +24,11 @@ use super::suspend::next_resume_index;
 use super::table::run_table;
 use super::values::run_let;
 use super::wait::run_wait;
-use crate::run::observe::control::before_step;
 use crate::run::observe::detour::past_write;
 use crate::run::observe::faults::run_restart;
 use crate::run::observe::passed_over::judge_passed_over;
 use crate::run::observe::session::Session;
+use crate::run::observe::source_scan::before_step;
 use crate::run::observe::throttling::load::{is_load, run_load};
 
 /// Runs the steps. If one ends the case, the cursor still points to it.
@@ -69,14 +69,14 @@ async fn run_and_judge(session: &mut Session<'_>, step: &Action, remaining: &[Ac
     let meanwhile = &mut session.calls.meanwhile;
     meanwhile.plan(env, &session.at, &session.bindings, remaining);
     let before = aftermath::tables_before(session, step).await;
-    let is_beside_job = session.observers.controls.is_beside_job;
+    let is_beside_job = session.observers.source_scans.is_beside_job;
     let output = &mut session.observers.output;
     output.skip_before(env, step, is_beside_job);
     session.calls.fault = step.call().and_then(|it| it.fault);
 
     let mut outcome = run_step(session, step).await;
 
-    session.observers.controls.after_step(step);
+    session.observers.source_scans.after_step(step);
     lock(current_steps).remove(&env.program.id);
     note_outcome(session, &outcome);
     judge_passed_over(session, &outcome);

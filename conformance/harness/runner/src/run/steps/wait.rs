@@ -8,12 +8,12 @@ use lookback_case_format::recovery_paths::compares_data;
 use lookback_findings::margins::{LAG_WAIT_S, NO_LAG_WAIT_S};
 use lookback_findings::verdict::reason::Prerequisite;
 use lookback_judge::journal::{Stop, Suspension};
-use lookback_judge::transcript::evidence::TableEvidence;
+use lookback_judge::tracker::evidence::TableEvidence;
 
 use super::catch_up::pass_expiry;
 use super::continuation::is_read;
-use crate::run::observe::control::before_wait;
 use crate::run::observe::session::Session;
+use crate::run::observe::source_scan::before_wait;
 
 pub async fn run_wait(session: &mut Session<'_>, step: &WaitStep) -> Result<(), Stop> {
     if step.is_for_lag() {

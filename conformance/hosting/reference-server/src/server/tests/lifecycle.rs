@@ -8,7 +8,8 @@ use std::time::Duration;
 use tokio::time::timeout;
 
 use super::client::{Client, operation, round_trip};
-use super::{HANG_LIMIT, double::Double, start, start_gated};
+use super::double::Double;
+use super::{HANG_LIMIT, start, start_gated};
 use crate::server::clock::ClockKind;
 use crate::server::{Config, Error, Server};
 

@@ -10,11 +10,10 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use lookback_account::cost::Estimate;
-use lookback_client::Operation;
 use lookback_client::clock::{self, MovableClock};
 use lookback_client::s3::S3Error;
 use lookback_client::wrapper::{Pending, S3Reply, S3Request, Wrapper};
-use lookback_client::{RawAnswer, Request, Target, Unreachable};
+use lookback_client::{Operation, RawAnswer, Request, Target, Unreachable};
 use lookback_reference_server::server::clock::ClockKind;
 use serde_json::json;
 use tokio::runtime::Handle;

@@ -101,7 +101,7 @@ impl<'a> Build<'a> {
         count
     }
 
-    /// Runs the cases. For the promises, it also draws programs, as a run without a baseline would.
+    /// Runs the cases. For the promises, it also generates programs, as a run without a baseline would.
     pub async fn first_run(
         &self,
         check: &CheckCommand<'_>,

@@ -103,8 +103,8 @@ impl Builds<'_> {
         both(Box::pin(baseline), Box::pin(change)).await
     }
 
-    /// Runs on the baseline the generated programs that only the change has drawn, and has not passed. The builds draw
-    /// other programs if they differ in their features, or in the promises that their cases leave standing.
+    /// Runs on the baseline the generated programs that only the change has generated, and has not passed. The builds
+    /// generate other programs if they differ in their features, or in the promises that their cases leave standing.
     pub async fn complete_baseline(&self, [baseline, change]: &mut BothResults) -> Result<(), CommandError> {
         let lacks_baseline = |case: &&Case| {
             change.iter().any(|it| it.id == case.id && it.verdict != Verdict::Pass)
@@ -143,7 +143,7 @@ impl Builds<'_> {
         before: &CaseResult,
         now: &CaseResult,
     ) -> Result<Option<[CaseResult; 2]>, CommandError> {
-        if !before.lacks_controls() && !now.lacks_controls() {
+        if !before.lacks_source_scans() && !now.lacks_source_scans() {
             return Ok(None);
         }
         let mut cases = self.cases.iter();
@@ -172,14 +172,14 @@ impl Builds<'_> {
 
     /// Rejects a baseline that cannot create a table, beside which every change would pass.
     pub async fn require_tables(&self, of_baseline: &[CaseResult]) -> Result<(), CommandError> {
-        let has_table = of_baseline.iter().any(|it| it.trail.has_created_table());
+        let has_table = of_baseline.iter().any(|it| it.check_log.has_created_table());
         let Some(probe) = table_probe().filter(|_| !has_table) else {
             return Ok(());
         };
         // The change gets the probe too, so that both have had the same work.
         let cases = [&probe];
         let [run, _] = both(self.baseline.turn(&cases, true), self.change.turn(&cases, true)).await?;
-        let failed = run.into_iter().find(|it| !it.trail.has_created_table());
+        let failed = run.into_iter().find(|it| !it.check_log.has_created_table());
         failed.map_or(Ok(()), |it| Err(creates_no_table(it)))
     }
 

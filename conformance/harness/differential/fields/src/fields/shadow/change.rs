@@ -2,23 +2,21 @@
 
 use lookback_case_format::knowledge::changes::changes_of;
 use lookback_case_format::knowledge::{States, expect_nearest_state};
-use lookback_client::Answer;
 use lookback_client::Operation::{
     CreateBackup, CreateTable, DeleteBackup, ImportTable, RestoreTableFromBackup, RestoreTableToPointInTime,
     UpdateContinuousBackups,
 };
-use lookback_client::Request;
+use lookback_client::{Answer, Request};
 use lookback_findings::json::Json;
-use lookback_findings::verdict::trail::NotCompared::*;
+use lookback_findings::verdict::check_log::NotCompared::*;
 use serde_json::Value;
 
 use super::flaw::Flaw;
 use super::open::{SETTINGS_LAG_S, SHAPE};
 use super::{Copy, Shadow};
-use crate::fields::Differences;
-use crate::fields::LiveService;
 use crate::fields::compare::DescribedCall;
 use crate::fields::description::{arn_of, changed_table, description, source_table};
+use crate::fields::{Differences, LiveService};
 
 impl Shadow {
     pub(super) async fn after_change(

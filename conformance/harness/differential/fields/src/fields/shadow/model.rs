@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
-use lookback_client::Answer;
 use lookback_client::Operation::{self, DescribeTable};
-use lookback_client::{Request, Target};
+use lookback_client::{Answer, Request, Target};
 use lookback_findings::json::Json;
 use lookback_in_process::model::Model;
 use serde_json::{Value, json};

@@ -7,7 +7,7 @@ use lookback_case_format::pattern::index::key_names;
 use lookback_findings::equality::canonical_key;
 use lookback_findings::finding::{Assertion, Got};
 use lookback_findings::json::Json;
-use lookback_findings::verdict::trail::NotCompared::{UnknownToModel, UnusableResponse};
+use lookback_findings::verdict::check_log::NotCompared::{UnknownToModel, UnusableResponse};
 use serde_json::{Value, json};
 
 use super::{BAND_S, KeyWrites};

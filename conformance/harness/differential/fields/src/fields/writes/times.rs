@@ -11,7 +11,7 @@ use lookback_findings::equality::{are_equal, canonical_key};
 use lookback_findings::finding::{Assertion, Got};
 use lookback_findings::json::Json;
 use lookback_findings::margins::LAG_WAIT_S;
-use lookback_findings::verdict::trail::NotCompared::{self, UnknownToModel, UnusableResponse};
+use lookback_findings::verdict::check_log::NotCompared::{self, UnknownToModel, UnusableResponse};
 use serde_json::{Value, json};
 
 use super::{BAND_S, KeyAction, KeyWrite, KeyWrites};

@@ -1,16 +1,15 @@
-//! Finds the states that a table has had, as [`lookback_differential_fields::stale`] does for items: a new model replays its
-//! changes, and is read after each.
+//! Finds the states that a table has had, as [`lookback_differential_fields::stale`] does for items: a new model
+//! replays its changes, and is read after each.
 //!
 //! That model takes the longest time for everything, so that it also shows the states in between.
 
 use std::time::Duration;
 
 use futures::FutureExt;
-use lookback_client::Access;
 use lookback_client::Operation::{
     self, CreateTable, DeleteBackup, ImportTable, RestoreTableFromBackup, RestoreTableToPointInTime,
 };
-use lookback_client::{Caller, Request, Target};
+use lookback_client::{Access, Caller, Request, Target};
 use lookback_differential_fields::fields::description::{arn_of, changed_table, description, identities_of};
 use lookback_findings::json::Json;
 use lookback_in_process::model::Model;

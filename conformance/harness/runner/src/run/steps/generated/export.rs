@@ -5,7 +5,7 @@ use lookback_case_format::case::generated::{ChangeData, ExportData, data_referen
 use lookback_judge::journal::Stop;
 use lookback_judge::judge::allowed_versions::AllowedVersions;
 use lookback_judge::judge::export::{ExportCheck, ExportPeriod};
-use lookback_judge::transcript::KnownItems;
+use lookback_judge::tracker::KnownItems;
 
 use super::{dataset_of, resolve};
 use crate::run::observe::session::Session;

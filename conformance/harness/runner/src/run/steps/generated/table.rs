@@ -13,7 +13,7 @@ use lookback_client::Operation::Scan;
 use lookback_findings::equality::key_text;
 use lookback_findings::finding::{Blamed, Place};
 use lookback_findings::json::Json;
-use lookback_findings::verdict::trail;
+use lookback_findings::verdict::check_log;
 use lookback_judge::blame;
 use lookback_judge::blame::reads::Repeated;
 use lookback_judge::blame::trace::BlamedRead;
@@ -22,7 +22,7 @@ use lookback_judge::judge::allowed_versions::AllowedVersions;
 use lookback_judge::judge::generated::ReadComparison;
 use lookback_judge::judge::insight;
 use lookback_judge::judge::wrong::{ComparedItems, Wrong};
-use lookback_judge::transcript::KnownItems;
+use lookback_judge::tracker::KnownItems;
 use lookback_protocol::wire::AnswerItem;
 use lookback_traffic::dataset::{Contents, Index, Schema};
 use serde::Deserialize;
@@ -30,8 +30,8 @@ use serde_json::{Value, json};
 
 use super::view::{Look, View};
 use super::{dataset_of, resolve};
-use crate::run::observe::control::{blames, note_expected};
 use crate::run::observe::session::Session;
+use crate::run::observe::source_scan::{blames, note_expected};
 use crate::run::observe::twins::next_stand_in;
 use crate::run::steps::table::wait_for_table_status;
 
@@ -81,7 +81,7 @@ pub async fn check_table(
             match read_again(session, table, data, &wrong_keys, look, index_within_s).await {
                 Ok(found) => blamed.extend(found),
                 // A way of reading that the service does not offer says nothing about a path.
-                Err(Stop::Unsupported(_)) if session.transcript().is_some() => {}
+                Err(Stop::Unsupported(_)) if session.tracker().is_some() => {}
                 Err(Stop::Indeterminate(_)) if !blamed.is_empty() => break,
                 Err(stop) => return Err(stop),
             }
@@ -118,7 +118,7 @@ async fn read_again(
     let found = view.look(session, contents, look, index_within_s).await?;
     for compared in &found {
         if let Place::Read(read) = &compared.place {
-            let subject = trail::CheckSubject::of_read(read, compared.aspect);
+            let subject = check_log::CheckSubject::of_read(read, compared.aspect);
             session.note(Fact::Checked(subject, wrong_keys.clone()));
         }
     }
@@ -133,7 +133,7 @@ async fn read_again(
         }
     }
     session.step_back(was);
-    let blames = repeated.blames(session.transcript());
+    let blames = repeated.blames(session.tracker());
     Ok(found.into_iter().zip(blames).collect())
 }
 

@@ -15,11 +15,11 @@ use lookback_traffic::dataset::{Contents, Index, Key, Scalar, Schema};
 use serde_json::{Value, json};
 
 use crate::run::Answer;
-use crate::run::observe::control::BATCH_KEYS_MAX;
 use crate::run::observe::detour::send_read;
 use crate::run::observe::poll::Poll;
 use crate::run::observe::reads::get_item;
 use crate::run::observe::session::Session;
+use crate::run::observe::source_scan::BATCH_KEYS_MAX;
 
 /// Limits the additional reads: the number of keys that are looked up, and of items that are read again in small pages.
 const SAMPLE_MAX: usize = 700;
@@ -187,7 +187,7 @@ impl<'a> View<'a> {
         // reject.
         let mut is_ready = false;
         loop {
-            let takes_detours = session.transcript().is_some();
+            let takes_detours = session.tracker().is_some();
             let was_ready = is_ready && takes_detours;
             let mut comparisons = view.scan(session).await?;
             is_ready |= are_right(&comparisons);

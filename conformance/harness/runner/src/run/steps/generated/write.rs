@@ -8,21 +8,20 @@ use std::collections::BTreeSet;
 
 use lookback_case_format::case::generated::WriteInput;
 use lookback_case_format::program;
-use lookback_client::Operation;
 use lookback_client::Operation::{BatchWriteItem, DescribeTable, PutItem, TransactWriteItems};
-use lookback_client::Request;
+use lookback_client::{Operation, Request};
 use lookback_findings::equality::key_text;
 use lookback_findings::finding::{Damage, Finding, Place, Wanted, WrongPart};
 use lookback_findings::json::Json;
 use lookback_judge::journal::{Fact, Stop};
 use lookback_judge::judge::generated::key_json;
-use lookback_judge::transcript::KnownItems;
+use lookback_judge::tracker::KnownItems;
 use lookback_traffic::dataset::{Activity, Expected, Key, Kind, Schema, Write};
 use serde_json::{Value, json};
 
 use super::{dataset_of, invalid_case, resolve};
-use crate::run::observe::control::note_expected;
 use crate::run::observe::session::Session;
+use crate::run::observe::source_scan::note_expected;
 use crate::run::steps::files::into_answer;
 
 pub async fn run_write(session: &mut Session<'_>, step: &program::Round) -> Result<(), Stop> {
@@ -55,7 +54,7 @@ pub async fn run_write(session: &mut Session<'_>, step: &program::Round) -> Resu
     // After a wrong response, a case about the live table continues only if at most a quarter of the item writes had an
     // unexpected result. A recovery path is judged by whatever the table holds.
     let unexpected_count = round.unexpected_effects.len() - round.omitted_count;
-    let goes_on = match session.transcript() {
+    let goes_on = match session.tracker() {
         Some(_) => unexpected_count < round.effect_count.max(1),
         None => unexpected_count * 4 <= round.effect_count,
     };
@@ -169,7 +168,7 @@ impl RoundProgress {
 
     async fn send(&mut self, session: &mut Session<'_>, write: &Write) -> Result<(), Stop> {
         let is_valid = write.expected.is_accepted();
-        let takes_detours = session.transcript().is_some();
+        let takes_detours = session.tracker().is_some();
         let sent = self.send_and_check(session, write).await;
         let is_plain = |write: &Write| {
             let single = write.effects.first().cloned().map(Write::single);
@@ -248,7 +247,7 @@ impl RoundProgress {
         });
         let failure = session.fail(vec![Finding::new(Place::Error, wanted, (&answer).into())]);
         // Other operations may mean the item by this error, which must not keep a path from being judged.
-        let table_is_gone = Operation::from(write.operation) == PutItem || session.transcript().is_none();
+        let table_is_gone = Operation::from(write.operation) == PutItem || session.tracker().is_none();
         if table_is_gone && answer.error() == Some("ResourceNotFoundException") {
             return Err(failure);
         }

@@ -1,7 +1,8 @@
 //! A capability that the target does not offer is told apart from one that is broken.
 
-use super::*;
 use lookback_client::Operation;
+
+use super::*;
 
 #[tokio::test(start_paused = true)]
 async fn an_always_rejected_capability_fails_with_a_hint_until_it_is_declared_missing() {
