@@ -15,7 +15,6 @@ use lookback_case_format::corpus::{Corpus, Source};
 use lookback_command::CommandError;
 pub use profile::Profile;
 
-/// Finds and loads the corpus.
 fn load_corpus(folder: Option<&std::path::Path>) -> Result<(Source, Corpus), CommandError> {
     let source = Source::find(folder)?;
     let corpus = Corpus::load(&source)?;

@@ -58,7 +58,7 @@ const TIER_SEPARATOR: &str = ", tier ";
 /// [`CaseReport::expected`] of a case whose verdict does not count yet.
 const NEW_CASE: &str = "this release of Lookback has added or changed the case since the expectations were written";
 
-/// [`CaseReport::expected`] of a generated program.
+/// [`CaseReport::expected`] of a generated program whose failure is known.
 const LISTED_CAUSES: &str = "the expectations list the causes of its failure";
 
 /// A whole run.
@@ -106,7 +106,6 @@ pub struct Capability {
     pub figures: Figures,
 }
 
-/// The header data of a report.
 #[derive(Clone, Debug)]
 pub struct RunInfo {
     /// The service under test.
@@ -220,7 +219,7 @@ fn case_report(corpus: &Corpus, run: &CaseResult, criteria: &Criteria, repeat_co
             (id != case.clause() && !strength.is_weak()).then_some((strength, id))
         })
         .unwrap_or((case_evidence.case_strength, case.clause()));
-    // No source says anything against a member that the API does not have.
+    // A failure can rest on weaker evidence than its clause: no source forbids an extra field in a response.
     let strength = match case_evidence.weight(run.failure.as_ref()) {
         Weight::Weak if !strength.is_weak() && run.failure.is_some() => Strength::Ambiguous,
         _ => strength,

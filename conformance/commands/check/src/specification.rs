@@ -1,4 +1,4 @@
-//! What a service has to do, as text for whoever builds it: one recovery path, or one clause.
+//! Prints the requirements of one recovery path (`cases --path`) or one rule (`check --explain`) for implementers.
 
 use lookback_case_format::case::Case;
 use lookback_case_format::corpus::{Clause, Corpus, CorpusError, Source};

@@ -7,7 +7,6 @@ use lookback_case_format::corpus::{CorpusError, Source};
 use lookback_checker::history;
 use lookback_checker::judged::ExpectedVerdict;
 
-/// The result of rechecking one history.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RecheckedHistory {
     /// The history's file name without the extension.

@@ -1,4 +1,4 @@
-//! The selected cases as a source of programs for the engine: their order, and which of them a run can spare.
+//! Feeds the selected cases to the engine: decides their order, and which cases can be skipped (*spared*).
 
 mod replacements;
 mod rounds;
@@ -23,16 +23,16 @@ const FIRST_CASES: usize = 40;
 /// Which cases a run on a started service may leave out.
 #[derive(Default)]
 pub struct Sparing<'a> {
-    /// Those that cannot change the answer to this.
+    /// If set, cases that cannot change the answer to this question are skipped.
     pub question: Option<&'a dyn PathQuestion>,
-    /// Each of these, once the cases that replace it together have found every item right.
+    /// Maps a case to the cases that replace it. The case is skipped once they have all found every item right.
     pub replacements: BTreeMap<String, Vec<String>>,
 }
 
 pub struct Catalogue<'a> {
     cases: Vec<&'a Case>,
     rounds: Rounds<'a>,
-    /// A shared process gets none, because waiting for a replacement would take real time.
+    /// `None` if all cases share one process, because waiting for a replacement would take real time.
     replacements: Option<Replacements<'a>>,
 }
 

@@ -98,7 +98,6 @@ impl ExpectationFile {
         self.replaces_generated = true;
     }
 
-    /// The expectations, if the run has any.
     pub fn expectations(&self) -> Option<&Expectations> {
         self.known.as_ref()
     }
@@ -145,7 +144,7 @@ impl ExpectationFile {
         Ok(format!("{gone}{updated} not to pass\n"))
     }
 
-    /// Records the rows of the promises, if the report has them and the file was opened for update.
+    /// Records the answer for each promise, if the report has such answers and the file was opened for update.
     ///
     /// # Errors
     /// The file cannot be written.
@@ -163,14 +162,14 @@ impl ExpectationFile {
         })
     }
 
-    /// Notes in the rows of the promises what the file says of them.
+    /// Adds to each promise's row in the report the answer that the file expects.
     pub fn compare_rows(&self, report: &mut Report, corpus: &Corpus) {
         if let Some(known) = &self.known {
             promises::compare_with_expectations(report, corpus, known);
         }
     }
 
-    /// Warns of listed cases that do not exist, and of failures of which the file does not say how they fail.
+    /// Warns of listed cases that do not exist, and of listed failures whose differences the file does not record.
     pub(crate) fn warn_of_gaps(&self, ids: &BTreeSet<&str>, runs: &[CaseResult]) {
         let (Some(known), file) = (&self.known, &self.display_path) else {
             return;

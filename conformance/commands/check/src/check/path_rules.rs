@@ -1,7 +1,7 @@
-//! The rules of one recovery path in the order in which one would build them, each with its cases.
+//! Lists the rules (*clauses*) of one recovery path with their cases, in the order in which to implement them.
 //!
-//! A case that takes several paths belongs to the one that is built last, so no path waits for a later one. It is about
-//! the first clause that it cites.
+//! A case that uses several recovery paths belongs to the one that is implemented last, so that no path's cases need a
+//! later path. A case's main rule is the first clause that it cites.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ use serde::Serialize;
 
 use super::Promise;
 
-/// The paths in the order of building, each with the groups of its own clauses.
+/// The recovery paths in the order of implementation, each with the id prefixes (*groups*) of its clauses.
 const PATHS: [(RecoveryPath, &[&str]); 6] = [
     (
         RecoveryPath::Backup,
@@ -139,7 +139,7 @@ fn stage(clause: &Clause, path: RecoveryPath, cases: &[&Case]) -> Stage {
     }
 }
 
-/// The rules of a path, in the order of building.
+/// The rules of a recovery path, in the order of implementation.
 pub(crate) fn of(corpus: &Corpus, path: RecoveryPath) -> Vec<Rule<'_>> {
     let mut cases = Vec::from_iter(corpus.cases.iter().filter(|it| is_of_rule(it, path)));
     cases.sort_by_cached_key(|it| (it.is_long_history(), flattened(&it.steps).len()));
@@ -148,7 +148,7 @@ pub(crate) fn of(corpus: &Corpus, path: RecoveryPath) -> Vec<Rule<'_>> {
     for case in &cases {
         by_clause.entry(case.clause()).or_default().push(case);
     }
-    // A clause of the path that no case is mainly about is tested by those that cite it later.
+    // A clause that is no case's main rule is tested by the cases that cite it as an additional clause.
     let own_clauses = corpus.clauses.values();
     for clause in own_clauses.filter(|it| groups.contains(&&*it.group)) {
         let citing = cases.iter().filter(|it| it.clauses.contains(&clause.id));

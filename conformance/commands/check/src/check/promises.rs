@@ -1,7 +1,8 @@
-//! DynamoDB's promises, and what `--profile promises` runs.
+//! DynamoDB's *promises*, such as "a backup survives its table", and what `--profile promises` runs to test them.
 //!
-//! The cases of `corpus/promises.json` come first, because they tell a failure best. Generated programs then try to
-//! break the promises that still stand. `conformance/tests/promises` has the defects that the cases must show.
+//! `corpus/promises.json` lists a *sample* of cases for each promise. These run first, because their failures are the
+//! easiest to read. Generated programs then try to break the promises that are still unbroken.
+//! `conformance/tests/promises` has the defects that the cases must show.
 //!
 //! | module | job |
 //! | --- | --- |
@@ -28,11 +29,11 @@ pub struct Promise {
     pub text: String,
     /// The clauses that make up the promise.
     pub clauses: Vec<String>,
-    /// The path whose items it is about. The rate limits have none.
+    /// The recovery path that the promise is about. `None` for the promise about rate limits.
     pub path: Option<RecoveryPath>,
-    /// The id of a promise whose defects show in the cases of this one too, and do not break it.
+    /// The id of a more basic promise. Its defects also show in this promise's cases, but do not break this promise.
     pub rests_on: Option<String>,
-    /// Its cases, the plainest first.
+    /// The cases that test the promise, the simplest first.
     pub sample: Vec<Sampled>,
 }
 
@@ -49,20 +50,20 @@ pub struct Sampled {
     pub is_optional: bool,
     /// What a failure of the case means, unless its step or its wrong items say that.
     pub otherwise: Option<String>,
-    /// When its failures occur, such as `after 34 days`. That is said only if all earlier cases have passed.
+    /// When the case's failures occur, such as `after 34 days`. Printed only if all earlier cases have passed.
     pub when: Option<String>,
-    /// Set if the case only asks which of two lawful things the service does.
+    /// Set if the case only finds out which of two allowed behaviours the service has.
     pub asks: Option<Question>,
 }
 
-/// The words for each verdict of a case that leaves a choice.
+/// The text that a report prints for each verdict of a case that allows two behaviours.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Question {
     pub pass: String,
     pub unspecified: String,
-    /// Whether they are the reason of a promise that is kept, and not a line of their own. `--strict` then demands a
-    /// pass.
+    /// Whether the text is printed as the reason of a kept promise, instead of on its own line. `--strict` then demands
+    /// a pass.
     #[serde(default)]
     pub is_reason: bool,
 }

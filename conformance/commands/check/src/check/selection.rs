@@ -32,7 +32,7 @@ pub struct Selection {
     pub tier: Tier,
     /// If set, the case must belong to this profile.
     pub smoke: Option<SmokeProfile>,
-    /// If set, the case must belong to the profile for pull requests that follows from this one.
+    /// If set, the case must belong to `--profile gate`, which is derived from this smoke profile.
     pub gate: Option<SmokeProfile>,
     /// If set, the case must be about this recovery path.
     pub path: Option<PathCases>,
@@ -70,7 +70,6 @@ impl Selection {
         Err(CommandError(why.to_owned()))
     }
 
-    /// Whether a case meets the criteria.
     pub fn includes(&self, case: &Case) -> bool {
         let is_of_level = |asked: Level| {
             Level::of(case).is_some_and(|own| own == asked || (self.has_lower_levels && asked.builds_on(own.name)))

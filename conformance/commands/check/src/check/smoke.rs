@@ -1,8 +1,8 @@
 //! The cases of `--profile smoke`.
 //!
-//! They are those of the promises, the scenarios, and the cheapest further cases that catch each kind of damage on
-//! every path and in every format, a path that returns the items of the wrong time, and a retention that does not last
-//! 35 days. None waits for a real timer, and none makes an incremental export of the largest items.
+//! The profile has the cases of the promises, the fixed scenarios, and the cheapest further cases that catch each kind
+//! of damage on every recovery path and in every format, items of the wrong time, and a retention shorter than 35 days.
+//! None waits for a real timer, and none makes an incremental export of the largest items.
 
 use std::collections::BTreeMap;
 
@@ -30,7 +30,8 @@ const NOT_IN_GATE: [&str; 12] = [
     "data-system-backup/restores-history",
 ];
 
-/// The scenarios, and the cheapest cases that catch the data mutants which they leave. The mutation tests compute them.
+/// The fixed scenarios, and the cheapest cases that catch the remaining *mutants* (copies of the reference model with a
+/// planted defect) that damage data. The mutation tests compute the list.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SmokeProfile {
@@ -56,13 +57,12 @@ impl SmokeProfile {
             .map_err(|error| CorpusError::Malformed { path: source.display(Self::PATH), reason: error.to_string() })
     }
 
-    /// Whether the case with this id belongs to the profile.
     pub fn includes(&self, id: &str) -> bool {
         self.cases.contains_key(id) || Promise::is_sampled(id)
     }
 
-    /// Whether a case belongs to `--profile gate`. Generated data takes most of an emulator's time, so it has only some
-    /// of smoke's.
+    /// Whether a case belongs to `--profile gate`. Generated data takes most of an emulator's time, so the gate has
+    /// only some of smoke's cases with such data.
     pub fn gate_includes(&self, case: &Case) -> bool {
         let is_cheap = !(case.has_generated_data() || case.is_slow());
         is_cheap || (self.includes(&case.id) && !NOT_IN_GATE.contains(&case.id.as_str()))

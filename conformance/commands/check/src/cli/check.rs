@@ -110,9 +110,9 @@ struct CheckCommand<'a> {
     expectation_file: ExpectationFile,
     resume_store: Option<Arc<ResumeStore>>,
     output: RequestedReports<'a>,
-    /// What goes wrong with the service; beside a baseline, with the change.
+    /// The crashes and other incidents of the service. In a comparison with a baseline: those of the changed build.
     incidents: IncidentLog,
-    /// What that service has lost.
+    /// The items, backups and tables that the same service has lost.
     losses: LossRecord,
 }
 
@@ -142,7 +142,7 @@ impl<'a> CheckCommand<'a> {
         }
         let mut cases = selection.apply(&corpus.cases)?;
         if selection.is_of_promises {
-            // A short case tells a failure best.
+            // Short cases first, because their failures are the easiest to read.
             cases.sort_by_key(|case| case.steps.len());
         }
         let is_excluded = |id: &&String| cases.iter().all(|case| case.id != **id);
@@ -234,7 +234,7 @@ impl<'a> CheckCommand<'a> {
         self.report_in(self.corpus, runs, &self.losses, setup, took_s)
     }
 
-    /// The report of one of several services, or with a `corpus` that has further programs.
+    /// Like [`Self::report_of`], for one of two builds, or for a `corpus` that includes generated programs.
     fn report_in(
         &self,
         corpus: &Corpus,

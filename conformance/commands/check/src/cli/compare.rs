@@ -9,7 +9,6 @@ use super::load_corpus;
 use crate::report::file::ReportFile;
 use crate::report::{changes, page};
 
-/// The end of the help text.
 pub const EXAMPLES: &str = "\
 Examples:
   lookback check --endpoint http://127.0.0.1:8000 --json before.json

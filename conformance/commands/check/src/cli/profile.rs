@@ -54,7 +54,7 @@ impl CheckArgs {
     /// Whether `--profile` includes a case. With a movable clock waits are free: at `--endpoint` all cases are
     /// included, and with `--start-cmd` those that wait are included if their data is small, or serves several paths.
     pub fn has_time_for(&self, case: &Case, has_movable_clock: bool) -> bool {
-        // With these options a wait for the lag would take place, instead of ending its case as unsupported.
+        // In these situations the case would really wait for the latest restorable time to catch up.
         let waits_s = match self.aws.aws || self.resume.is_some() || case.has_bulk_data() {
             true => case.waits_s(),
             false => case.program().waits_s_without_lag(),
@@ -77,7 +77,8 @@ impl CheckArgs {
         }
     }
 
-    /// Gives the promises one timeline. Their waits are all lower bounds, so a case may continue late.
+    /// For the promises, lets all waits overlap (see [`Pool::with_one_timeline`]). Their waits are all lower bounds, so
+    /// a case may continue late.
     pub fn timed(&self, pool: Pool) -> Pool {
         match self.profile {
             Profile::Promises => pool.with_one_timeline(),

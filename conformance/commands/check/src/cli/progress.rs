@@ -11,7 +11,7 @@ use lookback_engine::RerunPolicy;
 use lookback_runner::run::{CaseResult, Options, Shared, Verdict};
 use tokio::task::JoinHandle;
 
-/// A step that lasts this long is named.
+/// The progress bar names a step that lasts this long.
 const LONG_STEP: Duration = Duration::from_secs(5);
 /// In how many cases the service must reject a capability before a hint suggests declaring it unsupported (`--lacks`).
 const REJECTIONS_MIN: usize = 5;
@@ -30,7 +30,6 @@ pub struct Progress {
 }
 
 impl Progress {
-    /// Starts the display for a run of `cases` cases.
     pub fn of(is_shown: bool, cases: usize, options: &Options) -> Self {
         let bar = Bar::new(cases as u64, "cases", "0 fail");
         if !is_shown {
@@ -69,7 +68,6 @@ impl Progress {
         self.bar.progress_bar.inc_length(count as u64);
     }
 
-    /// Counts a finished case.
     pub fn record_finished_case(&mut self, run: &CaseResult) {
         self.failed += usize::from(run.verdict == Verdict::Fail);
         self.bar.advance(1, format!("{} fail, last {}", self.failed, run.id));
@@ -89,7 +87,6 @@ impl Progress {
         }
     }
 
-    /// Removes the bar.
     pub fn finish(&self) {
         self.long_steps.abort();
         self.bar.finish();

@@ -13,7 +13,6 @@ use lookback_stored_files::expectations::{Expectations, Expected, Standing};
 use crate::report::file::ReportFile;
 use crate::report::{CaseReport, causes, terminal};
 
-/// The end of the help text.
 pub const EXAMPLES: &str = "\
 Examples:
   lookback check --endpoint http://127.0.0.1:8000 --expectations lookback.json \\

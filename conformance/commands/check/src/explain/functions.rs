@@ -173,7 +173,7 @@ pub fn used_by(lines: &str) -> String {
     used.join("\n\n")
 }
 
-/// The identifiers outside comments. Those that are no calls only add a function that is not needed.
+/// The identifiers outside comments. An identifier that is not a call at worst includes an unneeded function.
 fn words(text: &str) -> impl Iterator<Item = &str> {
     text.lines()
         .filter(|line| !line.starts_with('#'))

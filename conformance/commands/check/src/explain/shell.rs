@@ -157,7 +157,8 @@ pub fn text_word(text: &str) -> String {
     word(&template)
 }
 
-/// Printing would replace such a character by its escape, and the script would then send other bytes than the case.
+/// Rewrites unprintable characters as `printf` calls. Lookback's output would otherwise escape them, and the script
+/// would send other bytes than the case.
 fn with_hidden_characters_as_expansions(template: &str) -> String {
     let mut is_in_expansion = false;
     let parts = template.chars().map(String::from).map(|it| {

@@ -22,7 +22,6 @@ const PLAIN_ENDINGS: [&str; 9] = ["Arn", "Id", "Name", "Status", "Token", "S3Key
 /// The fields of an export that the function `show_export` provides.
 const EXPORT_FIELDS: [&str; 4] = ["description", "folder", "summary", "files"];
 
-/// A script under construction.
 #[derive(Default)]
 pub(super) struct ShellScript {
     lines: Vec<String>,
@@ -388,7 +387,6 @@ fn quantity_word(quantity: &Quantity) -> String {
     }
 }
 
-/// An optional number of seconds as one shell word.
 fn seconds_word(quantity: Option<&Quantity>, default_s: f64) -> String {
     quantity.map_or_else(|| default_s.to_string(), quantity_word)
 }

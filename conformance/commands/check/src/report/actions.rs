@@ -11,10 +11,8 @@ use super::{CaseReport, Outcome, Report, causes};
 
 /// The length limit of one case's details, in characters.
 const CASE_CHARS_MAX: usize = 2_000;
-/// How many changed cases the summary lists.
-const CHANGES_MAX: usize = 50;
-/// How many root causes of failures the summary lists.
-const CAUSES_MAX: usize = 10;
+const LISTED_CHANGES_MAX: usize = 50;
+const LISTED_CAUSES_MAX: usize = 10;
 
 fn unexpected_cases(report: &Report) -> impl Iterator<Item = &CaseReport> {
     let mut cases = causes::cases_in_fix_order(report);
@@ -109,7 +107,7 @@ fn fix_first(causes: &[causes::Cause]) -> String {
         return String::new();
     }
     let mut text = "**Fix first**\n\n".to_owned();
-    for cause in causes.iter().take(CAUSES_MAX) {
+    for cause in causes.iter().take(LISTED_CAUSES_MAX) {
         let title = shortened(&cause.title, CASE_CHARS_MAX).replace(['`', '\n'], " ");
         let tier = cause.tier.word();
         text += &format!("1. {tier}: `{title}` ({})\n", cause.count_summary());
@@ -130,10 +128,10 @@ fn list(heading: &str, changes: &[&CaseChange]) -> String {
         return String::new();
     }
     let mut text = format!("**{heading}: {}**\n\n", changes.len());
-    for change in changes.iter().take(CHANGES_MAX) {
+    for change in changes.iter().take(LISTED_CHANGES_MAX) {
         text += &format!("- `{}` {}\n", change.id, escape_html(&change.title));
     }
-    if let more @ 1.. = changes.len().saturating_sub(CHANGES_MAX) {
+    if let more @ 1.. = changes.len().saturating_sub(LISTED_CHANGES_MAX) {
         text += &format!("- and {more} more\n");
     }
     text + "\n"

@@ -1,4 +1,7 @@
-//! The result of a comparison with a baseline, as the entries of a [`Comparison`] and the standings of cases.
+//! Turns the runs of a baseline and a changed build (the *change*) into the entries of a [`Comparison`].
+//!
+//! A *sighting* is one check in which the builds differ. An *entry* groups the sightings with one cause, and its
+//! *standing* says whether the change is worse, better or undecided there.
 
 mod defects;
 mod gaps;
@@ -32,7 +35,7 @@ const NAMED_CASES_MAX: usize = 5;
 struct Sources<'a> {
     suspects: &'a CaseSuspects<'a>,
     corpus: &'a Corpus,
-    /// That of the change.
+    /// The report of the changed build.
     report: &'a Report,
 }
 
@@ -64,7 +67,7 @@ impl Sources<'_> {
 
 /// What has gone wrong with the builds beyond their results.
 pub struct Troubles<'a> {
-    /// Those of the change.
+    /// The crashes and other incidents of the changed build.
     pub incidents: Incidents,
     pub losses: LossRecords<'a>,
 }
@@ -130,8 +133,8 @@ pub fn conclude(
     (report, outcome)
 }
 
-/// What one `build` has shown of the paths. A case that a crash or a time-out has ended before any wrong item counts by
-/// a repetition that has come to its end.
+/// The report of one `build`, in which a case that a crash or a time-out has ended before any wrong item is replaced by
+/// a complete repetition, if there is one.
 fn with_repetitions(
     mut report: Report,
     suspects: &CaseSuspects<'_>,

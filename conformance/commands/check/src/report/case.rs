@@ -1,4 +1,4 @@
-//! One case of a report: its result, and how that is judged. Every output format is a view of it.
+//! One case of a report: its result, and how that compares with the expectations. Every output format is a view of it.
 
 use std::ops::{Deref, DerefMut};
 
@@ -43,7 +43,7 @@ pub struct CaseReport {
     pub dimension: Option<Dimension>,
     /// The command that repeats this case.
     pub repeat: String,
-    /// The failure of a long history after shrinking, which a report tells in place of all its calls.
+    /// The failure of a long history after shrinking, which a report prints in place of all the history's calls.
     pub shrunk: Option<FailureReport>,
 }
 
@@ -69,7 +69,7 @@ pub(super) fn selector<'a>(cases: impl IntoIterator<Item = &'a CaseReport>, id: 
 }
 
 impl CaseReport {
-    /// A report has no more of a case than its id.
+    /// Derived from the id, because a report does not hold the case's steps.
     pub(crate) fn kind(&self) -> ProgramKind {
         ProgramKind::of_id(&self.id)
     }
@@ -121,16 +121,16 @@ impl CaseReport {
         first.map_or(&[], |it| &it.printed)
     }
 
-    fn news(&self) -> impl Iterator<Item = (&Finding, Option<CountsAtPlace>)> {
+    fn added_findings(&self) -> impl Iterator<Item = (&Finding, Option<CountsAtPlace>)> {
         self.changes.iter().filter_map(|change| match change {
             Change::New { position, counts } => Some((self.failure.as_ref()?.0.get(*position)?, *counts)),
             Change::Gone { .. } => None,
         })
     }
 
-    /// The findings that the expectations do not know. Of a failure that has not changed, these are all.
+    /// The findings that the expectations do not list, or all findings if none is marked as new.
     pub(super) fn new_findings(&self) -> Vec<&Finding> {
-        match Vec::from_iter(self.news().map(|(it, _)| it)) {
+        match Vec::from_iter(self.added_findings().map(|(it, _)| it)) {
             new if new.is_empty() => self.findings(),
             new => new,
         }
@@ -138,7 +138,7 @@ impl CaseReport {
 
     /// For a new finding of a known failure: how many differences its place had and has, as in `3 before, 5 now`.
     pub(super) fn counts_of(&self, finding: &Finding) -> Option<String> {
-        let (_, counts) = self.news().find(|(it, _)| *it == finding)?;
+        let (_, counts) = self.added_findings().find(|(it, _)| *it == finding)?;
         counts.map(counts_in_words)
     }
 
@@ -152,7 +152,7 @@ impl CaseReport {
 
     /// One line for each change of a known failure.
     pub(super) fn change_lines(&self) -> Vec<String> {
-        let new = self.news().map(|(it, counts)| {
+        let new = self.added_findings().map(|(it, counts)| {
             let counts = counts.map(|it| format!("; differences here: {}", counts_in_words(it)));
             let (step, difference) = (words::step(it), words::difference(it));
             format!("new: {step}: {difference}{}", counts.unwrap_or_default()).replace(['\n', '\r'], " ")

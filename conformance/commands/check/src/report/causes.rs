@@ -1,5 +1,6 @@
-//! Groups failing cases by root cause, in the order in which to fix them: wrong data first, one cause of each path at a
-//! time, then by the number of cases that a fix would make pass. Those on weak evidence come last.
+//! Groups failing cases by *cause*, the symptom that they share, in the order in which to fix them: wrong data first,
+//! alternating between the recovery paths, then by the number of cases that a fix would repair. Weak evidence comes
+//! last.
 
 mod order;
 
@@ -82,7 +83,7 @@ pub(super) fn group_by<'a>(
     let mut groups = BTreeMap::new();
     for case in cases {
         let mut findings = findings_of(case);
-        // The finding with an insight speaks for the other wrong items of its step.
+        // A finding with an insight (an explanation of many wrong items) stands for the other findings of its step.
         let explained = Vec::from_iter(findings.iter().copied().filter(|it| it.insight.is_some()));
         findings.retain(|it| {
             it.insight.is_some() || !explained.iter().any(|by| (&by.step, by.blamed) == (&it.step, it.blamed))

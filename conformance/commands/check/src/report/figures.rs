@@ -42,7 +42,6 @@ pub struct Figures {
 }
 
 impl Figures {
-    /// Counts these cases.
     pub fn of<'a>(cases: impl IntoIterator<Item = &'a CaseReport>) -> Self {
         Self::count(cases.into_iter().map(|case| (case.verdict, case.is_weak())))
     }

@@ -8,7 +8,6 @@ use lookback_findings::finding::Tier;
 use super::promises::StoredRow;
 use super::{Report, stored};
 
-/// A report that was read from a file.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct ReportFile {

@@ -33,7 +33,6 @@ pub struct Level {
     pub soak: bool,
 }
 
-/// All levels.
 pub(crate) const LEVELS: [Level; 5] = [
     Level {
         name: "accepts",
@@ -88,7 +87,6 @@ pub(crate) const LEVELS: [Level; 5] = [
 ];
 
 impl Level {
-    /// The level of this name.
     pub fn named(name: &str) -> Option<Self> {
         LEVELS.into_iter().find(|level| level.name == name)
     }

@@ -1,4 +1,5 @@
-//! The losses of a report: those that its results carry, and those that only the record of the service has.
+//! Collects a report's *losses*: missing or wrong items, and backups or tables that are gone. Most come with a case's
+//! result. The service's append-only [`LossRecord`] also has those of results that were replaced or abandoned.
 
 use std::collections::BTreeSet;
 
@@ -41,7 +42,7 @@ impl Report {
         self.losses.extend(record.losses().into_iter().filter(is_dropped));
     }
 
-    /// Whether the case of a loss fails the run by itself, so that its failure report tells the loss.
+    /// Whether the case of a loss fails the run by itself, so that its failure report already shows the loss.
     pub(super) fn tells(&self, loss: &Loss) -> bool {
         let case = self.cases.iter().find(|it| it.id == loss.case);
         case.is_some_and(|it| it.standing == Standing::Unexpected && !it.is_repair())

@@ -91,10 +91,10 @@ impl Outcome {
         Self { is_of_promises: true, ..Self::of_report(report, evidence, success, |it| promises::tells(report, it)) }
     }
 
-    /// Whatever the question of a run is, its losses count. `is_told` says which of them its report shows anyway.
-    fn of_report(report: &Report, mut evidence: Evidence, success: &str, is_told: impl Fn(&Loss) -> bool) -> Self {
+    /// Losses count in every kind of run. `is_shown` says which of them the report already describes elsewhere.
+    fn of_report(report: &Report, mut evidence: Evidence, success: &str, is_shown: impl Fn(&Loss) -> bool) -> Self {
         let mut losses = report.losses.clone();
-        losses.mark_told(is_told);
+        losses.mark_told(is_shown);
         evidence.add_losses(&losses);
         Self::decided(evidence, success)
     }
@@ -144,7 +144,7 @@ impl Outcome {
         self
     }
 
-    /// Takes the incidents again, after further ones have come.
+    /// Updates the outcome with incidents that occurred after it was decided.
     pub(crate) fn and_incidents(mut self, incidents: Incidents) -> Self {
         let failures = incidents.failures();
         self.evidence.add_incidents(incidents);

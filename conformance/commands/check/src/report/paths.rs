@@ -1,10 +1,13 @@
-//! A table that shows, for each service, whether its live table is right, and whether each recovery path brings back
-//! what the live table showed.
+//! The table "what comes back": for each service, whether the *live table* (the one that clients write to) is right,
+//! and whether each recovery path brings back what the live table held.
+//!
+//! Each case [shows](Shows) something, such as right or wrong data, and a [`Cell`] combines the cases of one path. The
+//! code follows the Markdown layout, with a row for each service and a column for each path.
 //!
 //! The `data-*` cases send generated edge-case items through each path: unusual keys, extreme values and large sizes.
 //!
-//! The row `several paths` counts the cases that take more than one path, whichever of them they blame. Their wrong
-//! items also count in the row of the path that is blamed.
+//! The column `several paths` counts the cases that use more than one path, whichever of them is at fault. Their wrong
+//! items also count in the column of the path at fault.
 
 mod counts;
 pub(crate) mod coverage;
@@ -45,13 +48,13 @@ const REASON_CHARS_MAX: usize = 240;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum PathAnswer {
     RightData,
-    /// The live table was right in the cases of the paths, but none of its own has run.
+    /// The live table was right in the recovery cases, but no case about the live table alone has run.
     RightForPaths,
     WrongData,
     WrongResponses,
     NotOffered,
     NotJudged,
-    /// Nothing was wrong, but no case has run that a broken path could not pass. This is what it would have shown.
+    /// Nothing was wrong, but a broken path could have passed every case that ran. The text says what no case has done.
     NotProved(&'static str),
 }
 
@@ -64,8 +67,8 @@ pub struct PathsRow {
     blocked: Vec<(&'static str, String)>,
     /// The cases that have shown the live table to be wrong.
     live_ids: Vec<String>,
-    /// For a report: what is wrong with the live table, the worst first, each with a case that shows it. A path may
-    /// have more to answer for in that case, so the causes of a report need not name it.
+    /// For a report: the defects of the live table, the worst first, each with a case that shows it. The report's
+    /// causes may omit such a defect, if a recovery path has a worse one in the same case.
     live_defects: Vec<String>,
 }
 
@@ -78,10 +81,10 @@ pub(super) struct Cell {
     wrong_count: usize,
     /// How many of those got no items at all.
     no_data_count: usize,
-    /// The number of cases that have shown it to be right or wrong.
+    /// The number of cases that have shown right or wrong results.
     compared_count: usize,
     was_tried: bool,
-    /// What right data says nothing about.
+    /// The aspects, such as edge-case keys, that were not judged although the answer is "right data".
     unjudged: Vec<Dimension>,
 }
 
@@ -96,7 +99,7 @@ fn column_name(column: Option<RecoveryPath>) -> &'static str {
     column.map_or("several paths", RecoveryPath::display_name)
 }
 
-/// The column in which a case's result counts, if any.
+/// The column in which a case's result counts, if any. `Some(None)` is the column `several paths`.
 pub(super) fn column_of(case: &Case) -> Option<Option<RecoveryPath>> {
     if !compares_items(case) {
         return None;
@@ -120,7 +123,7 @@ pub(super) fn shares(case: &Case, column: Option<RecoveryPath>) -> bool {
 /// A case, the column in which it counts, and its ending if it has run.
 type PlacedCase<'c, 'e> = (&'c Case, Option<Option<RecoveryPath>>, Option<CaseEnding>);
 
-/// The cases that have a say in a column, each with what it shows there.
+/// The cases that count in a column, each with what it shows there.
 fn shown_in<'c>(corpus: &Corpus, cases: &[PlacedCase<'c, '_>], column: Option<RecoveryPath>) -> Vec<(&'c Case, Shows)> {
     let shown = cases.iter().filter_map(|(case, own, ending)| {
         if *own != Some(column) && !shares(case, column) {
@@ -138,7 +141,7 @@ fn shown_in<'c>(corpus: &Corpus, cases: &[PlacedCase<'c, '_>], column: Option<Re
     shown.collect()
 }
 
-/// The cases that have kept a path from being judged, the most telling first.
+/// The cases that have kept a path from being judged, the most informative first.
 fn blocking_ids(mut shown: Vec<(&Case, Shows)>, has_failed: impl Fn(&Case) -> bool) -> Vec<String> {
     shown.retain(|(case, shows)| match shows {
         Shows::Unjudged | Shows::NotCompared => true,
@@ -153,7 +156,7 @@ fn compares_items(case: &Case) -> bool {
     case.unspecified.is_none() && recovery_paths::tier_of(case) == Tier::Data
 }
 
-/// The question of a run that only has to fill this table.
+/// Lets a run that only has to fill this table skip the remaining cases of a path that has returned wrong data.
 pub struct TableOfPaths<'a>(pub &'a Corpus);
 
 impl PathQuestion for TableOfPaths<'_> {
@@ -169,7 +172,6 @@ impl PathQuestion for TableOfPaths<'_> {
 }
 
 impl PathsRow {
-    /// The row for a report.
     pub fn of_judged(corpus: &Corpus, report: &Report) -> Self {
         let runs: BTreeMap<_, _> = report.cases.iter().map(|case| (&case.id, case)).collect();
         let title = title(&report.target.name, &report.target.versions);
@@ -213,7 +215,7 @@ impl PathsRow {
         })
     }
 
-    /// The cases whose failures have kept a path from being judged. A time-out after a failure is not its doing.
+    /// The cases whose failures have kept a path from being judged, except those that then ended in a time-out.
     pub(super) fn blocked_ids(&self, report: &Report) -> Vec<String> {
         let blocked = report.cases.iter().filter(|case| {
             let ending = case.failure.as_ref().map(Findings::ending);
@@ -334,7 +336,7 @@ impl Cell {
         }
     }
 
-    /// Like [`Self::in_words`], beside failure reports that quote what these cases have got right.
+    /// Like [`Self::in_words`], for a comparison of builds, whose entries may quote right data of an unjudged path.
     pub fn in_words_of_build(&self) -> String {
         match self.answer {
             PathAnswer::NotJudged | PathAnswer::NotProved(_) if self.compared_count > 0 => {
@@ -366,7 +368,7 @@ impl Cell {
         }
     }
 
-    /// Its class in a page.
+    /// The cell's CSS class.
     pub fn style(&self) -> &'static str {
         match self.answer {
             PathAnswer::RightData | PathAnswer::RightForPaths if self.unjudged.is_empty() => "good",

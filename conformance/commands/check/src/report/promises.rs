@@ -1,6 +1,7 @@
 //! Which promises a service keeps: the answer of `--profile promises`.
 //!
-//! Each case of a promise's sample gives that promise an [`Answer`], and the first of these that applies is its row:
+//! A *promise* is one of DynamoDB's guarantees. It has a *sample* of cases, and one *row* in the report. The first line
+//! of this table that applies to any case of the sample gives the row its [`Answer`]:
 //!
 //! | a case | the promise is |
 //! | --- | --- |
@@ -10,10 +11,9 @@
 //! | that is not optional needs what the test setup lacks, such as a movable clock | not judged, which gives status 3 if no other case has judged a part of it |
 //!
 //! Otherwise the promise is kept, and its row names the optional cases that were left out. Of several cases with the
-//! same answer, the plainest gives the reason. A row that is left standing then depends on the [`generated`] programs,
-//! and a failure of a long history gets its reason from [shrinking](Shrunk). At last, no row stays kept beside a
-//! [loss](losses) on its path, whichever case has seen that. With [expectations](expected), only the rows that they do
-//! not list fail the run.
+//! same answer, the simplest gives the reason. The [`generated`] programs may then break a row that is still unbroken,
+//! and [shrinking](Shrunk) finds the reason for a failure of a long history. Finally, a [loss](losses) of data in any
+//! case overrules "kept" for its recovery path. With [expectations](expected), only unlisted answers fail the run.
 
 mod breach;
 mod expected;
@@ -52,7 +52,6 @@ pub use shrunk::Shrunk;
 use sign::{PromiseSign, other_defect, shown};
 pub(crate) use sparing::TableOfPromises;
 
-/// The name of the profile.
 pub const PROFILE: &str = "promises";
 
 /// One promise, and whether the service keeps it.
@@ -149,7 +148,7 @@ impl PromiseRow {
         matches!(self.answer, Answer::Kept | Answer::NotJudged)
     }
 
-    /// Replaces what the row says, because a case has shown more.
+    /// Replaces the row's answer, because other results have shown more.
     pub(super) fn overrule(&mut self, answer: Answer, reason: String, case: Option<&str>) {
         self.answer = answer;
         self.reason = Some(reason);
@@ -166,13 +165,13 @@ impl PromiseRow {
         self.is_partly_kept = true;
     }
 
-    /// Whether it gives status 3.
+    /// Whether the row leads to exit status 3, "not judged".
     fn is_inconclusive(&self) -> bool {
         let was_judged = self.expected_answer == Some(Answer::Kept);
         self.answer == Answer::NotJudged && !self.is_expected && (was_judged || !self.is_partly_kept)
     }
 
-    /// Whether it gives status 1.
+    /// Whether the row leads to exit status 1.
     fn fails(&self) -> bool {
         match self.answer {
             Answer::Broken => !self.is_expected,
@@ -218,7 +217,7 @@ fn row(corpus: &Corpus, report: &Report, promise: &'static Promise) -> PromiseRo
     let (mut counted, mut left_out) = (Vec::new(), Vec::new());
     let is_long = |it: &Sampled| case_of(corpus, it).is_some_and(Case::is_long_history);
     let mut sample = Vec::from_iter(&promise.sample);
-    // A short case tells a failure best.
+    // Short cases first, because their failures are the easiest to read.
     sample.sort_by_key(|it| is_long(it));
     let signs = sample.into_iter().map(|it| (it, shown(corpus, report, promise, it)));
     let signs = Vec::from_iter(signs);
@@ -239,7 +238,7 @@ fn row(corpus: &Corpus, report: &Report, promise: &'static Promise) -> PromiseRo
             shown => counted.push((sampled, shown)),
         }
     }
-    // A short case may only count its wrong items, where the ordinary history says what they have in common.
+    // A short case may only count its wrong items, while a long history can say what they have in common.
     let cause = counted.iter().find_map(|(sampled, shown)| match shown {
         PromiseSign::Broken(how) if !how.is_count && !is_of_manifests(&how.finding) && sampled.when.is_none() => {
             Some(how.words.clone())
@@ -299,8 +298,8 @@ fn is_of_manifests(finding: &Finding) -> bool {
     finding.wanted == Wanted::Manifests
 }
 
-/// What the cases of a row have found, and its cell does not say: manifests that lead nowhere, or a defect that they
-/// have got past.
+/// A defect that the row's answer does not mention: manifests that do not lead to the export's data, or a defect that
+/// did not break the promise.
 fn further_defect(report: &Report, promise: &Promise, answer: Answer, breach: Option<&Finding>) -> Option<String> {
     let runs = promise.sample.iter().filter_map(|it| run_of(report, it));
     let mut findings = runs.flat_map(CaseReport::findings);
@@ -311,8 +310,8 @@ fn further_defect(report: &Report, promise: &Promise, answer: Answer, breach: Op
     further.map(words::cause)
 }
 
-/// What the service has chosen where a promise leaves it a choice: those that are the reason of its row, or else the
-/// others.
+/// The behaviours that the service has shown where a promise allows two. `are_reasons` selects those that are printed
+/// as the row's reason, or else the others.
 fn choices(report: &Report, promise: &'static Promise, are_reasons: bool) -> Vec<&'static str> {
     let choices = promise.sample.iter().filter_map(|sampled| {
         let question = sampled.asks.as_ref()?;

@@ -1,15 +1,16 @@
-//! Which rules of one recovery path hold.
+//! The report of `--path`: which rules (*clauses*) of one recovery path hold. A *finding* is one difference from what a
+//! case expects.
 //!
 //! | a rule | if |
 //! | --- | --- |
 //! | is broken | a finding of any case counts against it |
-//! | waits for another | a finding that counts against that one has kept one of its cases from showing it |
-//! | holds | neither is so, and one of its cases has shown it |
-//! | is not judged | none of its cases has |
+//! | waits for another | a finding against the other rule has kept one of this rule's cases from testing it |
+//! | holds | neither is so, and one of its cases was judged |
+//! | is not judged | none of its cases was judged |
 //!
-//! A finding counts against the rule that it [cites](rule_of_finding). Wrong items cite the guarantee of their path,
-//! and some findings cite nothing, so those count against the rule of their own case. A plain recovery that is refused
-//! counts against that guarantee too. A finding that only repeats an earlier one counts as that one does.
+//! A finding counts against the rule that it [cites](rule_of_finding). Findings that cite nothing, and wrong items,
+//! which cite only the general guarantee of their path, count against their case's rule. A refused recovery without
+//! options counts against that guarantee. A finding that repeats an earlier one counts against the same rule.
 
 mod text;
 
@@ -86,14 +87,14 @@ struct Judge<'a> {
     runs: BTreeMap<&'a str, &'a CaseReport>,
 }
 
-/// The defects that a case has shown, also behind a request that it had to leave out to get there.
+/// The defects that a case has shown, including those of requests that it worked around to continue.
 fn findings(run: &CaseReport) -> Vec<&Finding> {
     let mut findings = run.findings();
     if run.verdict == Verdict::Fail {
         findings.extend(&run.check_log.further_findings);
     }
     findings.retain(|it| it.tier().is_some());
-    // An error page is no second defect for not being JSON.
+    // After a wrong status or error, a body that is not JSON is not a second defect.
     let rejected = findings.iter().filter(|it| it.is_wrong_status_or_error());
     let rejected = Vec::from_iter(rejected.map(|it| it.step.clone()));
     findings.retain(|it| it.place != Place::Body || !rejected.contains(&it.step));
@@ -209,7 +210,7 @@ impl Defect<'_> {
         self.run.standing == Standing::Weak
     }
 
-    /// Less is more harmful.
+    /// A sort key: the most harmful defect comes first.
     fn rank(&self) -> DefectRank {
         let finding = self.finding;
         let tier = match refuses_plain_recovery(self.case, finding) {
@@ -220,12 +221,12 @@ impl Defect<'_> {
         (self.is_weak(), tier, tier != Some(Tier::Data) && is_served)
     }
 
-    /// Whether it leaves open what its case is about, which the last step and the comparisons of items show.
+    /// Whether the defect keeps its case from testing its rule, which the last step and the item comparisons do.
     fn hides_its_case(&self) -> bool {
         is_last(self.case, self.finding) || !self.run.check_log.calls.is_complete || self.run.tier() == Some(Tier::Data)
     }
 
-    /// Whether `other` can be the same defect, so that its repair may well repair that too.
+    /// Whether `other` can be the same defect, so that one fix may well repair both.
     fn explains(&self, other: &Self) -> bool {
         let (own, theirs) = (self.finding.narrowed(), other.finding.narrowed());
         // A step that polls and one that reads the files word a failed job differently.
@@ -239,7 +240,7 @@ impl Defect<'_> {
         if self.is_of_refusal() {
             return self.clause == other.clause && own.step == theirs.step;
         }
-        // What needs an option, such as an earlier time, says nothing about a case without it.
+        // A defect that appears with an option, such as an earlier time, does not explain a case without that option.
         let step = own.step.index.and_then(|it| self.case.steps.get(it));
         let is_start = step.is_none_or(|it| recovery_paths::started_by(self.case, it).is_some());
         let depends_on_options = own.shows_wrong_items() || own.is_wrong_rejection() && is_start;
@@ -261,7 +262,7 @@ impl Defect<'_> {
         failure_report
     }
 
-    /// One line. Only the case can say what was wrong with a request, or why it expects a particular value.
+    /// The defect in one line. The case's title is added where it explains why a request or a value is wrong.
     fn words(&self) -> String {
         let title = failure_report::title(self.finding);
         match self.is_of_refusal() || self.finding.asserted.is_some() {

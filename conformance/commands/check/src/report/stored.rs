@@ -1,5 +1,6 @@
-//! A case as the file of a report holds it. Its `reason` has the changes of a known failure, one on each line. Reports
-//! of earlier releases lack `found`, so their findings are read back from that wording.
+//! Converts a case to and from its form in a JSON report. There, `reason` lists the changes of a known failure, one on
+//! each line, and the top-level field `found` has the findings as data. Reports of earlier releases lack `found`, so
+//! their findings and changes are parsed from the text.
 
 use std::collections::BTreeMap;
 

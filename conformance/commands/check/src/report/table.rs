@@ -20,7 +20,6 @@ pub struct Column {
     pub title: String,
     /// The verdict counts of each capability (feature area, such as `restore`).
     pub capabilities: Vec<Capability>,
-    /// The totals.
     pub figures: Figures,
 }
 
@@ -126,7 +125,6 @@ fn cell(figures: &Figures) -> String {
     parts.join(", ")
 }
 
-/// Formats a fraction between 0 and 1 as a percentage.
 pub(super) fn percent(share: f64) -> String {
     format!("{:.1} %", share * 100.0)
 }

@@ -23,13 +23,12 @@ pub(super) use summary::repairs;
 
 /// The length limit of requests and responses, in characters. The other formats show more.
 const SHOWN_CHARS_MAX: usize = 600;
-/// How many lines stand below a row of the table of paths.
+/// The most remarks below a row of the table of recovery paths.
 const REMARKS_MAX: usize = 3;
 
 /// Up to this many failures are all named, even if they have one cause.
 pub(crate) const FEW_CASES: usize = 5;
 
-/// How a report is laid out.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Layout {
     /// Whether every failure is shown in full, expected ones too, and all totals.
@@ -40,8 +39,8 @@ pub struct Layout {
     pub groups: bool,
 }
 
-/// Renders the report with the table of paths. `is_gate`: expectations decide the outcome. `names_cases`: known
-/// failures are told too.
+/// Renders the report with the table of recovery paths. `is_gate`: expectations decide the outcome. `names_cases`: the
+/// user has named the cases, so known failures are printed too.
 pub fn of_run(
     report: &Report,
     layout: Layout,

@@ -1,6 +1,6 @@
-//! Spares a run the cases that others [replace](Case::replaces), once those have found every item right.
+//! Skips a case once the cases that [replace](Case::replaces) it, by covering the same data, found every item right.
 //!
-//! Otherwise the replaced cases run: each needs less of a service, and so may still judge a path.
+//! Otherwise the replaced case runs: it needs fewer features of the service, and so may still judge a recovery path.
 //!
 //! `quick` leaves out only the replaced cases with many or large items. `--case`, `--profile full`, a baseline, and
 //! expectations that name a replaced case always run it.
@@ -16,9 +16,9 @@ use super::rounds::Round;
 pub(super) struct Replacements<'a> {
     /// For each case that may be left out, those that replace it together.
     by_replaced: &'a BTreeMap<String, Vec<String>>,
-    /// The round of each case of the run.
+    /// The round of each selected case that replaces another.
     rounds: BTreeMap<&'a str, Round>,
-    /// Whether each case that is over has found every item right.
+    /// For each replacing case that has finished: whether it found every item right.
     outcomes: watch::Sender<BTreeMap<String, bool>>,
 }
 
@@ -50,7 +50,7 @@ impl<'a> Replacements<'a> {
         !over.await.is_ok_and(|it| are_right(&it))
     }
 
-    /// Takes note that a case has run, or is left out.
+    /// Records that a case has run, or was skipped (`run` is `None`).
     pub fn finish(&self, case: &Case, run: Option<&CaseResult>) {
         if self.rounds.contains_key(case.id.as_str()) {
             let is_right = run.is_some_and(CaseResult::has_only_right_items);

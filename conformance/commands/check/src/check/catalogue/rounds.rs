@@ -1,6 +1,7 @@
-//! Spares a run the costly cases of a recovery path that cheaper ones have already shown to be wrong.
+//! Skips the costly cases of a recovery path that cheaper cases have already shown to be wrong.
 //!
-//! A case waits for all cases of its path in earlier rounds, so the same verdicts always lead to the same set of cases.
+//! Cases are sorted into *rounds* by cost. A case waits for all cases of its recovery path in earlier rounds, so the
+//! same verdicts always lead to the same set of cases.
 //!
 //! The rounds are fixed scenarios, listed items, generated data, and many or large items. On a real clock, the first
 //! two run together, and so do the last two. With expectations or `--record`, every case runs.
@@ -24,9 +25,9 @@ pub trait PathQuestion: Sync {
 /// What the data of a case costs a service, in ascending order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Round {
-    /// One case that shows many defects.
+    /// A fixed scenario: one case with literal steps that can show many defects.
     Fixed,
-    /// Also the fixed scenarios about one further dimension.
+    /// Cases that list their items, and the fixed scenarios about one additional [`Dimension`].
     ListedItems,
     GeneratedData,
     BulkData,
@@ -73,7 +74,7 @@ impl<'a> Rounds<'a> {
     }
 
     fn place(&self, case: &Case) -> Option<Place> {
-        // Those that may break the service run after all others, so nothing can wait for them.
+        // Cases that may break the service run after all others, so nothing can wait for them.
         let path = self.question?.path_of(case).filter(|_| !may_break_target(case))?;
         let round = match self.has_two_rounds {
             true => Round::of(case).clamp(Round::ListedItems, Round::GeneratedData),
@@ -105,7 +106,7 @@ impl<'a> Rounds<'a> {
         decided.ok().and_then(|it| decision(&it)).unwrap_or(true)
     }
 
-    /// Takes note that a case has run, or is left out.
+    /// Records that a case has run, or was skipped (`result` is `None`).
     pub fn finish(&self, case: &Case, result: Option<&CaseResult>) {
         let asked = self.question.zip(result);
         let is_wrong = asked.is_some_and(|(question, run)| question.shows_wrong_data(case, run));

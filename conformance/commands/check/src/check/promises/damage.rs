@@ -1,8 +1,8 @@
-//! Which recovery path a finding of a generated program counts against.
+//! Decides which recovery path a *finding* (a difference from what a generated program expects) counts against.
 //!
 //! *Damage* is a lost or wrong item, an export that its manifests do not lead to, a backup that is gone too early or
 //! too late, or a recovery that is refused, fails, leaves an index unusable, or is of a time that cannot be recovered.
-//! A wrong description or a wrong error is none, and neither is what the live table had wrong before.
+//! A wrong description or error is not damage, and neither is an item that the source table already had wrong.
 
 use lookback_case_format::case::Case;
 use lookback_case_format::recovery_paths;
@@ -23,7 +23,8 @@ pub fn of<'r>(case: &Case, result: &'r CaseResult) -> Vec<(RecoveryPath, &'r Fin
 
     let mut damage: Vec<(RecoveryPath, &Finding)> = Vec::new();
     for finding in findings {
-        // After a misstep, a later request may fail for lack of what that should have made. Wrong items have a control.
+        // After a misstep, a later request may fail only because of that misstep. Wrong items still count, because a
+        // source scan has shown whose fault they are.
         let may_be_consequence = last_sound_step.is_some_and(|it| finding.step.index > Some(it));
         if may_be_consequence && !finding.shows_wrong_items() {
             continue;
@@ -55,7 +56,7 @@ fn damaged_path(case: &Case, finding: &Finding) -> Option<RecoveryPath> {
             let is_of_listing = finding.operation() == ListBackups && finding.pointer().is_some();
             let has_failed_job = finding.got.string().is_some_and(|it| it == "FAILED");
             let is_of_data = finding.tier() == Some(Tier::Data);
-            // The other paths promise a window, whereas no promise is about a backup that its owner has deleted.
+            // The other paths promise a time window, but no promise is about a backup that its owner has deleted.
             let is_beyond_window = finding.is_wrong_acceptance() && path != RecoveryPath::Backup;
             let is_damage = finding.is_wrong_rejection()
                 || is_beyond_window

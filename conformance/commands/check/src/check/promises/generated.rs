@@ -1,5 +1,5 @@
-//! The programs of the state machine as cases. An id says all that its program depends on, so `--case` can generate it
-//! again:
+//! Wraps generated programs as cases. A *history* is a random program of writes and recoveries. An id encodes all
+//! inputs of its program, so `--case` can generate the program again:
 //!
 //! | id | program |
 //! | --- | --- |
@@ -46,8 +46,8 @@ fn name_in_ids(feature: Feature) -> String {
     feature.name().to_lowercase().replace(' ', "-")
 }
 
-/// The history or the rates that the part of an id after [`GENERATED`] stands for, unless that has a spelling of its
-/// own.
+/// Parses the part of an id after [`GENERATED`] as a history or a rate program. This also accepts spellings that
+/// [`Generated::id`] never produces, so the caller compares the ids.
 fn planned(name: &str) -> Option<Generated> {
     let value_after = |word: &str| name.split('-').skip_while(|it| *it != word).nth(1);
     let wait_s_max = match value_after("within") {
@@ -74,7 +74,7 @@ fn planned(name: &str) -> Option<Generated> {
     (plan.number < OrdinaryPlan::COUNT).then_some(Generated::History(plan))
 }
 
-/// The end of an id, for a program that has `used` some of `all` its features.
+/// The `-without-…` and `-within-…` suffixes of an id, for a program that has `used` some of `all` features.
 fn ending(all: impl IntoIterator<Item = Feature>, used: &BTreeSet<Feature>, wait_s_max: Option<i64>) -> String {
     let mut ending = String::new();
     let left_out = all.into_iter().filter(|it| !used.contains(it));

@@ -1,4 +1,4 @@
-//! The generated programs that try to break the promise of the rates.
+//! Plans the generated programs that test the promise about rate limits: no call within the limits may be refused.
 
 use std::collections::BTreeSet;
 
@@ -42,8 +42,8 @@ pub fn about(kind: RateKind) -> &'static str {
     }
 }
 
-/// The features that the cases so far have found. There are none unless the service has kept every rate in full,
-/// because a plain case tells a failure best.
+/// The features that the results so far show the service to offer. Empty unless a case that sends the full documented
+/// rates has passed, because that case's failure is easier to read than a generated program's.
 pub fn features(cases: &[&Case], results: &[CaseResult]) -> BTreeSet<Feature> {
     let result = |id: &str| results.iter().find(|it| it.id == id);
     let has_passed = |id: &str| result(id).is_some_and(|it| it.verdict == Verdict::Pass);

@@ -1,8 +1,9 @@
 //! Decides which generated programs try to break the promises.
 //!
-//! Probes find the features that work. The histories of the seed then use those, on the paths that are still open. A
-//! history that damages a path may end there, so it is generated again without that path. On a real clock, histories do
-//! not wait for a SYSTEM backup that is late: they begin without it, and run again with it if it comes.
+//! First, *probes* (short programs) find the features that work. Then *histories* (random programs of writes and
+//! recoveries) use those features on the *open* recovery paths, whose promises are still unbroken. A history may stop
+//! where it finds [damage] on one path, so it is generated again without that path. On a real clock, histories do not
+//! wait for a late SYSTEM backup: they begin without such backups, and run again with them if the backup appears.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -26,8 +27,8 @@ use super::rates::RatePlan;
 /// The paths that a service has only with point-in-time recovery.
 const OF_CONTINUOUS_BACKUPS: [Feature; 3] = [Feature::PointInTime, Feature::SystemBackups, Feature::Exports];
 
-/// What DynamoDB lacks, a run on it lacks, or AWS bills by the hour or through KMS. It has all other features, so none
-/// is probed.
+/// Features that DynamoDB or a run on it lacks, or that AWS bills by the hour or through KMS. DynamoDB has all other
+/// features, so no probe runs on AWS.
 const NOT_ON_AWS: [Feature; 9] = [
     Feature::NoLag,
     // Nobody knows whether DynamoDB has this one.
@@ -43,7 +44,7 @@ const NOT_ON_AWS: [Feature; 9] = [
 /// Each restore takes DynamoDB minutes, so all histories would take many hours.
 const HISTORIES_ON_AWS: u64 = 3;
 
-/// On a real clock, jobs in a row come after all other programs, and get this part of their time.
+/// On a real clock, the series of restores and exports run last, and their wait limit is divided by this number.
 const JOBS_SHARE_OF_WAITS: i64 = 4;
 
 /// How long the histories on a real clock wait for the probes of SYSTEM backups. After that they begin without those
@@ -79,7 +80,7 @@ impl Search {
         self.generated.into_inner().unwrap_or_default()
     }
 
-    /// Tries to break these paths. `run` runs some cases side by side.
+    /// Runs probes, and then histories on the `open_paths`. `run` runs a batch of cases concurrently.
     ///
     /// # Errors
     /// The service has become unreachable.
@@ -97,7 +98,7 @@ impl Search {
         let mut late_probes = pin!(maybe_done(self.run_probes(&late, &run)));
         let both = join(early_probes.as_mut(), late_probes.as_mut());
         if timeout(LATE_PROBES_WAIT, both).await.is_err() {
-            // The late ones go on for as long as the early ones take.
+            // Keep polling the late probes until the early probes have finished.
             select(early_probes.as_mut(), late_probes.as_mut()).await;
             early_probes.as_mut().await;
         }
@@ -161,7 +162,7 @@ impl Search {
         let mut results = Vec::new();
         let mut numbers = Vec::from_iter(self.numbers());
         loop {
-            drop_unfounded(&mut features);
+            drop_unmet_features(&mut features);
             let is_left = |path: &RecoveryPath| features.contains(&Feature::of_path(*path));
             if numbers.is_empty() || !open_paths.iter().any(is_left) {
                 return Ok(results);
@@ -174,7 +175,7 @@ impl Search {
             };
             let lost_features =
                 BTreeSet::from_iter((numbers.iter().flat_map(damaged)).map(|(path, _)| Feature::of_path(path)));
-            // On a real clock, the time is used up.
+            // On a real clock there is no time to run the histories again.
             let can_avoid_damage = !self.has_real_clock() && !features.is_disjoint(&lost_features);
             numbers.retain(|number| can_avoid_damage && !damaged(number).is_empty());
             features.retain(|it| !lost_features.contains(it));
@@ -182,7 +183,7 @@ impl Search {
         }
     }
 
-    /// Tries to break the rates with programs of these kinds, side by side.
+    /// Runs the rate programs of these kinds concurrently.
     ///
     /// # Errors
     /// The service has become unreachable.
@@ -206,7 +207,6 @@ impl Search {
         [patterns, histories.collect()].map(|batch| batch.iter().filter_map(Generated::case).collect())
     }
 
-    /// The numbers of the histories.
     fn numbers(&self) -> Range<u64> {
         match self.is_on_aws {
             true => 0..HISTORIES_ON_AWS,
@@ -231,11 +231,11 @@ impl Search {
     fn useful_features(&self, open_paths: &BTreeSet<RecoveryPath>) -> BTreeSet<Feature> {
         let open = BTreeSet::from_iter(open_paths.iter().copied().map(Feature::of_path));
         let mut features = BTreeSet::from_iter(generated::features(self.has_real_clock()));
-        features.retain(|it| !has_row(*it) || open.contains(it));
+        features.retain(|it| !is_promised(*it) || open.contains(it));
         features.retain(|it| !self.is_on_aws || !NOT_ON_AWS.contains(it));
-        // The shortest period of an increment is longer than a real clock allows.
+        // The shortest period of an incremental export is too long to wait for on a real clock.
         features.retain(|it| !self.has_real_clock() || *it != Feature::IncrementalExports);
-        drop_unfounded(&mut features);
+        drop_unmet_features(&mut features);
         features
     }
 
@@ -283,20 +283,20 @@ fn results_of(batch: Batch) -> impl Iterator<Item = CaseResult> {
     batch.into_values().map(|(_, result)| result)
 }
 
-/// Whether a feature is the path of a promise.
-fn has_row(feature: Feature) -> bool {
+/// Whether a feature is the recovery path of a promise.
+fn is_promised(feature: Feature) -> bool {
     let mut paths = super::Promise::all().iter().filter_map(|it| it.path);
     paths.any(|path| Feature::of_path(path) == feature)
 }
 
-/// Whether histories can use a feature. The path of a promise is tried whenever it is offered.
+/// Whether histories can use a feature. A promise's recovery path is used whenever it is offered, even if faulty.
 pub fn works(feature: Feature, probe: &CaseResult) -> bool {
     let (ending, why) = probe.ending();
     // A time to live can be set, even if the service takes its time to delete items.
     if why.kind == ReasonKind::TimerNotAwaited {
         return true;
     }
-    if has_row(feature) {
+    if is_promised(feature) {
         return ending != Verdict::Unsupported;
     }
     let mut findings = probe.failure.iter().flat_map(Findings::counted);
@@ -304,11 +304,11 @@ pub fn works(feature: Feature, probe: &CaseResult) -> bool {
     matches!(ending, Verdict::Pass | Verdict::Fail) && !is_broken
 }
 
-/// Removes the features that need one which is not there. The path of a promise needs no other path.
-fn drop_unfounded(features: &mut BTreeSet<Feature>) {
+/// Removes each feature that depends on a missing feature. The recovery path of a promise is never removed.
+fn drop_unmet_features(features: &mut BTreeSet<Feature>) {
     let has_continuous_backups = OF_CONTINUOUS_BACKUPS.iter().any(|it| features.contains(it));
     // This order has each feature after those that it needs.
-    for feature in Feature::on_real_clock().filter(|it| !has_row(*it)) {
+    for feature in Feature::on_real_clock().filter(|it| !is_promised(*it)) {
         let is_met = |need: &Feature| match need {
             Feature::PointInTime => has_continuous_backups,
             _ => features.contains(need),

@@ -1,5 +1,6 @@
-//! Compares a changed build of a service with its baseline. Both run the selected cases, and then *turns*: repetitions
-//! of the cases that were worse on the change, until the engine's [`Driver`] knows whether that was chance.
+//! Runs a *gate*: compares a changed build of a service (the *change*) with its *baseline*, usually the main branch.
+//! Both builds run the selected cases, and then *turns*: repetitions of the cases that were worse on the change (the
+//! *suspects*), until the engine's [`Driver`] knows whether that was chance.
 
 mod build;
 mod builds;
@@ -30,7 +31,7 @@ use builds::{BothResults, Builds, both, paired};
 /// The result of a gate.
 struct Compared {
     comparison: Comparison,
-    /// That of the change.
+    /// The report of the changed build.
     report: Report,
     outcome: Outcome,
     /// The generated programs of either build.
@@ -59,7 +60,6 @@ impl<'a> CheckCommand<'a> {
         Ok(outcome.status)
     }
 
-    /// The names of `--accept`.
     fn accepted(&self) -> BTreeSet<String> {
         self.args.accept.iter().cloned().collect()
     }
@@ -76,7 +76,7 @@ impl<'a> CheckCommand<'a> {
         .await
     }
 
-    /// The incidents of a gate that has ended without results.
+    /// The incidents of a gate that has ended without results. May start both builds again, to see if a start fails.
     async fn try_starts(&self, baseline_log: &IncidentLog) -> Result<Incidents, CommandError> {
         let logs = Logs { baseline: baseline_log, change: &self.incidents };
         let start = async || drop(Box::pin(self.connect_both(baseline_log)).await);
@@ -97,7 +97,7 @@ impl<'a> CheckCommand<'a> {
             builds = self.connect_both(baseline_log) => builds?,
             () = signals.next() => return Ok(None),
         };
-        // A change that has lost its clock is not judged where the baseline is.
+        // Either build's clock counts, so that a change that has lost its movable clock shows up as no longer judged.
         let has_clock = baseline.setup.description.movable_clock || change.setup.description.movable_clock;
         let mut cases = self.cases.clone();
         self.selection.drop_slow_cases(&mut cases, |case| args.has_time_for(case, has_clock))?;
@@ -175,7 +175,7 @@ impl<'a> CheckCommand<'a> {
         [report(&builds.baseline, &results[0], throttles[0]), report(&builds.change, &results[1], throttles[1])]
     }
 
-    /// Words what the first runs and the turns have shown.
+    /// Builds the comparison, the report and the outcome from the first runs and the turns.
     fn conclude(
         &self,
         corpus: &Corpus,
@@ -210,7 +210,7 @@ impl<'a> CheckCommand<'a> {
         Compared { comparison, report, outcome, generated: Vec::new() }
     }
 
-    /// A name may come from a commit that cannot be changed any more, so it is no error.
+    /// A needless `--accept` is only a warning, because it may come from a commit that cannot be changed any more.
     fn warn_of_needless_accepts(&self, suspects: &CaseSuspects<'_>, report: &Report) {
         let sightings = suspects.sightings();
         for id in &self.args.accept {

@@ -1,4 +1,5 @@
-//! The service on which the shrinker tries its candidates, for `--pytest` and for the reasons of broken promises.
+//! Runs the shrinker's *candidates*, the shortened versions of a failing case, on the service. This serves `--pytest`
+//! and the reasons of broken promises.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};

@@ -1,4 +1,4 @@
-//! The files that `--case-file` names, directly or by their folder.
+//! Finds the files that `--case-file` names, directly or by their folder.
 
 use std::fs::File;
 use std::io::Read as _;
@@ -21,8 +21,8 @@ const SAMPLE_BYTES: u64 = 1 << 20;
 pub struct OwnCaseFile {
     pub path: PathBuf,
     pub id: String,
-    /// The folder that was given, if the file is in a subfolder. Its id then has the path from there, since names
-    /// repeat.
+    /// The folder that was given, if the file is in a subfolder of it. The id then includes the relative path, because
+    /// file names may repeat.
     pub root: Option<PathBuf>,
 }
 
@@ -39,7 +39,7 @@ impl OwnCaseFile {
     }
 }
 
-/// The files at and below these paths. Says what it leaves out.
+/// The case files at and below these paths. Prints a note about the files that are skipped.
 ///
 /// # Errors
 /// A folder has no case, or one that cannot be read.
@@ -74,8 +74,8 @@ fn in_folder(folder: &Path) -> Result<Vec<PathBuf>, CommandError> {
     }
 }
 
-/// Whether it is surely no case, but a schema, a report or data. In doubt the file is loaded, which says what is wrong
-/// with it.
+/// Whether a JSON file is clearly a schema, a report or data. An unclear file is loaded as a case, so that the user
+/// sees what is wrong with it.
 fn is_other_json(path: &Path) -> bool {
     let text = lookback_command::read(path).unwrap_or_default();
     // Data of that size would take gigabytes as a `Value`.
@@ -95,7 +95,7 @@ fn is_other_json(path: &Path) -> bool {
     }
 }
 
-/// Whether it has the fields of a case, as JSON or YAML. A page or a program that only quotes one begins otherwise.
+/// Whether a file without `.json` holds a case, as JSON or YAML, and does not merely quote one.
 fn is_misnamed_case(path: &Path) -> bool {
     let mut sample = Vec::new();
     let text = File::open(path).map(|it| lookback_command::decoded(it).take(SAMPLE_BYTES));

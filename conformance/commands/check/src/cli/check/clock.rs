@@ -20,8 +20,9 @@ const PROMISES: [(f64, &str); 3] = [
     (86_400.0, "retention and expiry over days"),
 ];
 
-/// Whether the expectations say something of what a case does on a real clock. Those of `--start-cmd` do not, if it
-/// needs the clock, and those of earlier releases do not know that its wait for the lag can be short.
+/// Whether the expectations apply to a case on a real clock. A file written with `--start-cmd` does not if the case
+/// needs a movable clock. A file of an earlier release does not if the case fits the time limit only without the lag of
+/// the latest restorable time.
 pub fn is_comparable(args: &CheckArgs, case: &Case, expectations: Option<&Expectations>) -> bool {
     let is_too_long = case.waits_s() > args.wait_s_max();
     match expectations.map(|it| it.measured_with.as_str()) {

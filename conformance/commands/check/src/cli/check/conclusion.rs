@@ -64,7 +64,7 @@ impl CheckCommand<'_> {
         }
         // These errors come last, so that the results of the cases are reported in any event.
         soak_status?;
-        // Histories say nothing about the service, so they are worth a line only if Lookback has changed its mind.
+        // Recorded histories test Lookback and not the service, so by default only a changed verdict is printed.
         if let Some(verdicts) = histories.transpose()?
             && (self.args.verbose || verdicts.iter().any(|it| it.difference.is_some()))
         {
@@ -113,7 +113,7 @@ impl CheckCommand<'_> {
         report
     }
 
-    /// Adds to the rows what shrinking and the throttles of the whole run show.
+    /// Adds to the rows of the promises what shrinking and the throttles of the whole run show.
     async fn complete_promises(
         &self,
         setup: &TargetSetup,

@@ -17,7 +17,7 @@ use crate::cli::profile::Profile;
 /// What the names of the run's files begin with.
 static STEM: LazyLock<String> = LazyLock::new(|| format!("lookback-aws-{}-{}", now_ms() / 1_000, std::process::id()));
 
-/// The file of the run with this extension: in the working directory, or else among the temporary files.
+/// The path of an unrequested ("spare") file: in the working directory if writable, else in the temporary one.
 fn spare_path(extension: &str) -> PathBuf {
     let name = format!("{}.{extension}", *STEM);
     let trial = format!("{name}.trial");
@@ -74,7 +74,7 @@ pub(super) fn advice(args: &CheckArgs, runs: &[CaseResult], mut spare: Option<Sp
     text
 }
 
-/// Names the cases of the promises that even a run of `--resume` has left out for its clock.
+/// Names the cases of the promises that need a movable clock, and so cannot run on AWS even with `--resume`.
 fn never_run(args: &CheckArgs, runs: &[CaseResult]) -> String {
     let needs_clock = |run: &&CaseResult| {
         let (_, reason) = run.ending();

@@ -1,4 +1,5 @@
-//! What a run of cases was asked for beyond their verdicts, and how far it has got with that.
+//! Collects the [`Evidence`] that a run needs besides the verdicts of its cases. For example, a run with `--persistent`
+//! in which no judged case has restarted the service must not pass.
 
 use lookback_case_format::corpus::Corpus;
 use lookback_gate::evidence::{Coverage, Evidence, RESTARTS};
@@ -10,8 +11,8 @@ use crate::report::Report;
 use crate::report::paths::coverage::{add_compared_items, add_paths};
 
 impl CheckArgs {
-    /// The option other than `--profile` that has chosen the cases, and so has left out the paths that none of them
-    /// takes.
+    /// The option other than `--profile` that has selected the cases. Reports name it as the reason why a recovery path
+    /// was not tested.
     pub(super) fn selecting_option(&self) -> Option<&'static str> {
         let options = [
             ("--case", !self.cases.is_empty()),
@@ -25,7 +26,8 @@ impl CheckArgs {
         given.map(|(name, _)| name)
     }
 
-    /// The paths and the restarts. A level that alone decides the status names its cases itself.
+    /// Which recovery paths, and whether restarts, were judged. With `--gate-on-level`, the level's cases count instead
+    /// of the paths.
     pub(super) fn evidence(
         &self,
         selection: &Selection,

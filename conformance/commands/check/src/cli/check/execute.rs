@@ -20,7 +20,7 @@ use crate::check::Sparing;
 use crate::cli::args::CheckArgs;
 use crate::cli::progress::Progress;
 
-/// What the results of a run lead to as they come: they are shown, and decide which cases run again or are left out.
+/// Everything that reacts to results as they arrive: the progress bar, reruns, skipped cases and generated programs.
 pub struct Steering<'a> {
     pub progress: RefCell<Progress>,
     pub reruns: RerunPolicy,
@@ -78,8 +78,8 @@ pub async fn run_cases(
     Ok((runs, completion))
 }
 
-/// The processes of a service, of which `case_count` cases may each get one. Requests go through `guarded` if that is
-/// given.
+/// The pool of service processes for `case_count` cases. If given, requests go through `guarded`, a wrapper that
+/// protects the resources which the run has not created.
 pub fn pool(args: &CheckArgs, setup: &TargetSetup, guarded: Option<Arc<dyn Target>>, case_count: usize) -> Pool {
     let jobs = args.job_count(setup.description.movable_clock);
     if let Some((launcher, first)) = setup.started.clone() {
@@ -111,7 +111,7 @@ impl Run<'_> {
             },
             () = signals.next() => (None, RunEnd::Interrupted),
         };
-        // The clean-up has a patience of its own.
+        // The clean-up has its own retry limits.
         aws.set_patient(false);
         (results.unwrap_or_else(|| self.results_so_far()), run_end)
     }

@@ -8,7 +8,7 @@ use lookback_stored_files::expectations::KnownDifferences;
 
 use crate::report::{CaseReport, Report};
 
-/// `None` for a case that passes now as it did before.
+/// What has become of one case. `None` if it was not a failure before, and does not fail now.
 fn replayed(before: Option<&CaseReport>, now: &CaseReport) -> Option<Replayed> {
     let before = before.filter(|it| it.verdict != Verdict::Pass);
     let cause = now.failure.as_ref().and_then(|it| it.first()).map(words::cause);

@@ -16,7 +16,7 @@ use crate::check::promises::search::Search;
 use crate::cli::args::CheckArgs;
 use crate::cli::profile::Profile;
 
-/// The waits of a history on a real clock: a minute on either side of a backup, and some.
+/// The total wait of a generated history on a real clock: a minute on either side of a backup, plus a margin.
 const REAL_WAITS_S: f64 = 125.0;
 /// The same, if the user allows longer waits. They cover the lag of DynamoDB's latest restorable time.
 const LONG_REAL_WAITS_S: f64 = 900.0;
@@ -24,7 +24,7 @@ const LONG_REAL_WAITS_S: f64 = 900.0;
 /// The generated programs of a run.
 pub struct Generation<'a> {
     pub search: &'a Search,
-    /// The paths of the promises that these results leave standing.
+    /// The recovery paths whose promises these results have not broken.
     pub open_paths: &'a dyn Fn(&[CaseResult]) -> BTreeSet<RecoveryPath>,
 }
 
@@ -55,7 +55,7 @@ pub fn register(cases: &[&Case], options: &Options) {
 }
 
 impl CheckArgs {
-    /// `--seed` would otherwise be ignored without a word.
+    /// Rejects `--seed` where it would be silently ignored.
     pub(super) fn check_seed(&self) -> Result<(), CommandError> {
         let may_generate = self.profile == Profile::Promises || self.tries_promises(&Selection::default(), true);
         if self.seed.is_some() && self.is_external() && !may_generate {
@@ -83,8 +83,8 @@ impl CheckArgs {
 }
 
 impl Generation<'_> {
-    /// The results of the `cases`, and of the histories that `run` runs. These come after the cases, unless both have
-    /// to wait in real time.
+    /// The results of the `cases`, and of the programs that are generated and passed to `run`. The programs run after
+    /// the cases, or on a real clock concurrently, so that the waits overlap.
     pub async fn results(
         &self,
         cases: impl Future<Output = Result<Vec<CaseResult>, TargetLost>>,

@@ -1,4 +1,4 @@
-//! Hands the incidents of a service, such as its crashes, to the reports of `check`.
+//! Adds *incidents* to the reports of `check`: problems of the service as a whole, such as a crash or a failed restart.
 
 use lookback_command::{CommandError, columns, print, print_diagnostic};
 use lookback_gate::evidence::Evidence;
@@ -12,8 +12,8 @@ use super::CheckCommand;
 use crate::report::{Outcome, Report};
 
 impl CheckCommand<'_> {
-    /// The incidents of a run without a baseline. Expectations excuse those of the cases that they list for that
-    /// reason.
+    /// The incidents of a run without a baseline. An incident is excused if the expectations list a case in which it
+    /// occurred, and the final result of that case still shows it.
     pub(super) fn incidents_of(&self, report: &Report, runs: &[CaseResult]) -> Incidents {
         let is_listed = |id: &String| {
             let case = report.cases.iter().find(|it| it.id == *id);
@@ -43,8 +43,8 @@ impl CheckCommand<'_> {
         Ok(outcome.status)
     }
 
-    /// Reports the crashes while failures were shrunk, if they are the service's first. After an earlier one, shrinking
-    /// repeats that on purpose. `status` is the exit status without them.
+    /// Reports crashes during shrinking, unless the service had crashed before: shrinking repeats such a crash on
+    /// purpose. `status` is the exit status without the new crashes.
     pub(super) async fn add_late_crashes(
         &self,
         setup: &TargetSetup,
@@ -64,8 +64,7 @@ impl CheckCommand<'_> {
     }
 }
 
-/// Whether the final result of a case still has the incident. One that has struck by chance is gone when the case runs
-/// again.
+/// Whether the final result of a case still shows the incident. A chance crash is gone when the case runs again.
 fn shows(run: &CaseResult, incident: &Incident) -> bool {
     !incident.is_outage() || run.check_log.outage.is_some() || run.verdict == Verdict::Indeterminate
 }

@@ -36,19 +36,18 @@ impl CheckArgs {
         self.at.endpoint.is_some() || self.aws.aws || self.start_cmd.is_some()
     }
 
-    /// Whether the verdicts are compared with a file of expectations.
     pub(super) fn has_expectations(&self) -> bool {
         self.expectations.is_some() || self.target.is_some()
     }
 
-    /// Whether the rows of the promises decide the exit status. A baseline is compared in every check, and a level has
-    /// its own cases.
+    /// Whether the promises decide the exit status. With a baseline every check counts instead, and with `--level` the
+    /// level's cases do.
     pub(super) fn answers_promises(&self, selection: &Selection) -> bool {
         selection.is_of_promises && self.against.name().is_none() && self.level.is_none()
     }
 
-    /// Whether the run tries every promise, by its cases and by generated programs. A gate does so unless cases are
-    /// left out, or each history would take minutes of a real clock.
+    /// Whether the run tests every promise, with cases and generated programs. A comparison with a baseline does too,
+    /// unless cases are left out or the clock is real, where each program would take minutes.
     pub(super) fn tries_promises(&self, selection: &Selection, has_movable_clock: bool) -> bool {
         let is_whole_gate = self.against.name().is_some()
             && self.selecting_option().is_none()
@@ -164,7 +163,7 @@ impl CheckArgs {
 
     pub(super) fn model_settings(&self) -> Settings {
         let mut settings = model_settings(self.choices.unwrap_or(ChoiceMode::Exact), self.seed.unwrap_or(0));
-        // Without its limits, the model would keep the promise about rates for nothing.
+        // Without rate limits, the model would keep the promise about them trivially.
         if self.profile == Profile::Promises {
             settings.throttling = Throttling::Documented;
         }

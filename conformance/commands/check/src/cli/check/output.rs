@@ -36,7 +36,7 @@ pub struct RequestedReports<'a> {
     pub location: Option<Location>,
 }
 
-/// The option that was meant, if the value of `--baseline` is no file but a build.
+/// The option that the user probably meant, if the value of `--baseline` is a command or an address.
 fn option_for_build(value: &Path) -> Option<&'static str> {
     if value.exists() {
         return None;
@@ -75,7 +75,6 @@ impl<'a> RequestedReports<'a> {
         })
     }
 
-    /// Builds the report of a run.
     pub fn report(
         &self,
         corpus: &Corpus,
@@ -118,8 +117,7 @@ impl<'a> RequestedReports<'a> {
         }
     }
 
-    /// The report for people: the target's name, or the versions that a page shows instead, are followed by the
-    /// location.
+    /// The report for display, with the AWS location appended to the target's name and to its last version.
     fn located<'r>(&self, report: &'r Report) -> Cow<'r, Report> {
         if self.location.is_none() {
             return Cow::Borrowed(report);
@@ -133,7 +131,6 @@ impl<'a> RequestedReports<'a> {
         Cow::Owned(report)
     }
 
-    /// Prints the report.
     pub fn print(&self, report: &Report, outcome: &Outcome, corpus: &Corpus) {
         let (args, located) = (self.args, self.located(report));
         if let Some(earlier) = &self.failed {
@@ -189,7 +186,7 @@ impl<'a> RequestedReports<'a> {
             print(&format!("\nsince the baseline\n{}", changes::render(baseline, report)));
         }
         if let Some(warning) = crate::report::outcome::mostly_unsupported(report) {
-            // The terminal has it in the result.
+            // The terminal already shows the warning in the result line.
             lookback_command::keep_warning(&warning);
         }
         self.write_files(report, outcome, corpus, None)?;

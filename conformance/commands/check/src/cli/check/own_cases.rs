@@ -1,4 +1,4 @@
-//! Tells a mistake in a user's own case from a defect of the service.
+//! Distinguishes a mistake in a user's own case from a defect of the service.
 
 use lookback_case_format::corpus::Corpus;
 use lookback_findings::finding::{Finding, Got, Kind};
@@ -6,7 +6,7 @@ use lookback_findings::words;
 use lookback_runner::run::CaseResult;
 use lookback_stored_files::expectations::OWN;
 
-/// Gives a reason to each failure of an own case at a step which the reference model fails too.
+/// Adds a note to each failing user's case that the reference model fails at the same step.
 pub async fn note_doubts(corpus: &Corpus, runs: &mut [CaseResult]) {
     for run in runs.iter_mut().filter(|it| it.id.starts_with(OWN)) {
         let case = corpus.cases.iter().find(|it| it.id == run.id);
@@ -23,7 +23,7 @@ pub async fn note_doubts(corpus: &Corpus, runs: &mut [CaseResult]) {
             words::step(shared),
             words::got(shared)
         );
-        // The usual words for items that have not come back would call the request valid.
+        // The usual message for items that have not come back would wrongly call the request valid.
         let is_unreturned = |it: &Finding| it.kind == Kind::NotReturned;
         if on_model.0.iter().any(is_unreturned) {
             for finding in failure.0.iter_mut().filter(|it| is_unreturned(it)) {

@@ -31,7 +31,7 @@ struct WrittenTest<'r> {
     defect: Option<LikelyDefect>,
     case_id: &'r String,
     title: String,
-    /// Its case, if the user has named that.
+    /// The id of the test's case, if the user has named that case.
     scope: Option<&'r String>,
     path: PathBuf,
 }
@@ -55,7 +55,7 @@ pub fn hint(args: &CheckArgs, report: &Report) -> Option<String> {
     Some(format!("hint: add{selector} --pytest tests/ for a short pytest file{details}\n"))
 }
 
-/// The failures of a case in `tier` or a more severe one, without those that say no more than another.
+/// The failures of a case in `tier` or a more severe one, without those that only follow from another failure.
 fn distinct_failures(case: &CaseReport, tier: Tier) -> Vec<TrackedFailure> {
     let Some(findings) = &case.failure else {
         return Vec::new();
@@ -68,7 +68,7 @@ fn distinct_failures(case: &CaseReport, tier: Tier) -> Vec<TrackedFailure> {
     if failures.iter().any(is_import) {
         failures.retain(|it| !matches!(it.finding.insight, Some(Insight::Failure { .. })));
     }
-    // One response tends to be wrong in several places for one reason. A failed status then speaks for them.
+    // One response is often wrong in several places for one reason. Keep one failure, preferably a failed status.
     failures.dedup_by(|next, kept| {
         let is_same = next.finding.step == kept.finding.step && next.finding.is_of_call();
         if is_same && next.is_failed_status() {
@@ -80,14 +80,14 @@ fn distinct_failures(case: &CaseReport, tier: Tier) -> Vec<TrackedFailure> {
 }
 
 impl CheckCommand<'_> {
-    /// A case that the user has named gets its own test. `--failed` names none.
+    /// The case's id if the user has named the case, which then gets its own test. `--failed` does not count as naming.
     fn scope<'r>(&self, case: &'r CaseReport) -> Option<&'r String> {
         let is_named =
             self.selection.ids.contains(&case.id) && (self.args.failed.is_none() || self.args.cases.contains(&case.id));
         is_named.then_some(&case.id)
     }
 
-    /// One failure for each cause: of each case that was named, or else of the whole run.
+    /// One failure for each cause. Causes are deduplicated within each named case, and across all other cases.
     fn failures<'r>(&self, report: &'r Report) -> Vec<(&'r CaseReport, TrackedFailure)> {
         let mut seen = BTreeSet::new();
         let mut failures = Vec::new();
@@ -155,7 +155,7 @@ impl CheckCommand<'_> {
                 stops,
                 progress,
             };
-            // The defects that shrinking meets follow, and those that theirs meets are left for another run.
+            // Shrinking may uncover other defects. These are queued, but what they uncover is left for another run.
             let mut open = VecDeque::from([(case.clone(), failure.clone(), false)]);
             while let Some((source, failure, is_other)) = open.pop_front() {
                 let started = Instant::now();
@@ -186,7 +186,7 @@ impl CheckCommand<'_> {
         Ok(())
     }
 
-    /// Returns what to tell the user. `failure` is the one that was shrunk.
+    /// Writes the test unless it is a duplicate, and returns the text to print. `failure` is the one that was shrunk.
     fn write_test<'r>(
         &self,
         folder: &Folder,
@@ -202,15 +202,15 @@ impl CheckCommand<'_> {
             return Ok(format!("{id}: shrinks to the same calls as {path}\n"));
         }
         let (title, defect) = (shrunk.title(), shrunk.defect());
-        let is_twin = |earlier: &&WrittenTest<'_>| {
-            // A title names what a failure needs, so two of one case with the same title differ only in plain values.
+        let is_duplicate = |earlier: &&WrittenTest<'_>| {
+            // A title names what triggers a failure, so tests of one case with the same title differ only in values.
             let has_same_title = earlier.case_id == id && earlier.title == title;
             let defects = earlier.defect.as_ref().zip(defect.as_ref());
             let is_covered = defects.is_some_and(|(known, new)| known.covers(new));
             has_same_title || (!test.is_other && earlier.scope == scope && is_covered)
         };
-        if let Some(twin) = written.iter().find(is_twin) {
-            let path = twin.path.display();
+        if let Some(original) = written.iter().find(is_duplicate) {
+            let path = original.path.display();
             return Ok(format!("{id}: probably the defect of {path}: {title}\n"));
         }
         if !shrunk.deserves_test() {
@@ -245,7 +245,7 @@ struct ShrunkTest<'r, 's> {
     judged: &'r CaseReport,
     case: &'s Case,
     shrunk: &'s Reproduction,
-    /// Whether it is a defect that the shrinking of another has met.
+    /// Whether this defect was uncovered while shrinking another failure.
     is_other: bool,
     took: Duration,
 }

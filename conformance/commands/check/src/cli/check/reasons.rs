@@ -1,4 +1,5 @@
-//! Shrinks the failures that have broken promises, so that each row names what its failure needs.
+//! Shrinks each *breach*, a failure that has broken a promise, so that the promise's row in the report can name what
+//! triggers the failure. The long program that found the breach has many steps that are irrelevant to it.
 
 use lookback_case_format::case::Case;
 use lookback_command::{Bar, CommandError, counted};
@@ -16,10 +17,10 @@ use crate::report::{CaseReport, Report};
 
 /// The most runs on the service for one reason.
 const TRIES_MAX: u32 = 300;
-/// Shrinking may move a failure to another row, and so uncover the next one. It ends after this many.
+/// The most failures to shrink. Shrinking may move a failure to another promise, and so uncover the next one.
 const FAILURES_MAX: usize = 6;
 
-/// The failure that decides a row.
+/// The failure that decides the answer for a promise.
 struct Deciding<'a> {
     case: &'a Case,
     run: &'a CaseReport,
@@ -55,8 +56,8 @@ impl CheckCommand<'_> {
         Ok(completion)
     }
 
-    /// Shrinks the first damage of each long history that the user has named, as the command `details` of a broken
-    /// promise does.
+    /// Shrinks the first damage in each long history that `--case` names. The `details` line of a broken promise prints
+    /// such a command.
     pub(super) async fn shrink_named_histories(
         &self,
         setup: &TargetSetup,

@@ -92,7 +92,7 @@ fn cases_to_replay<'c>(
     recorded_ids: &BTreeSet<String>,
 ) -> Result<Vec<&'c Case>, CommandError> {
     let mut cases = selection.apply(&corpus.cases)?;
-    // Only its steps would tell whether a case has nothing of the tier.
+    // A placeholder has no steps, so its tier is unknown and `--tier` cannot exclude it.
     let mut any_tier = selection.clone();
     any_tier.tier = Tier::Wording;
     let placeholders = corpus.cases.iter().filter(|it| it.is_placeholder());
@@ -120,7 +120,7 @@ fn print_comparison(args: &CheckArgs, replay: &Replay) {
     }
 }
 
-/// Makes room for the recorded cases that the catalogue does not have.
+/// Adds a placeholder for each recorded case that the catalogue does not have.
 fn add_placeholders(corpus: &mut Corpus, recorded_ids: &BTreeSet<String>) {
     let known_ids = corpus.ids();
     let gone = recorded_ids.iter();

@@ -26,8 +26,8 @@ pub fn command(args: &CheckArgs) -> String {
     }
 }
 
-/// The command line of what to do once a run has found nothing: after the promises the first path, and after a path the
-/// edge-case data.
+/// The command to suggest after a run without failures: after the promises, the rules of the first recovery path, and
+/// otherwise the edge-case data of `--profile smoke`.
 pub fn stricter_command(args: &CheckArgs) -> String {
     // On a service, only the promises take a seed.
     let seed = args.seed.filter(|_| !args.is_external());
@@ -36,7 +36,7 @@ pub fn stricter_command(args: &CheckArgs) -> String {
         Profile::Promises => format!("{} --path {}", without_profile(args), RecoveryPath::Backup.name()),
         _ => with_profile(args, "smoke"),
     };
-    // On AWS it costs more, and nobody has accepted that yet.
+    // On AWS the stricter run costs more, and the user has not accepted that cost yet.
     command.replace(" --i-accept-costs", "")
 }
 

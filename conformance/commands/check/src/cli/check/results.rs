@@ -24,7 +24,6 @@ use crate::cli::progress::Progress;
 use crate::report::paths::TableOfPaths;
 use crate::report::promises::{self, TableOfPromises};
 
-/// What running the cases has yielded.
 pub(super) struct Results {
     pub runs: Vec<CaseResult>,
     /// The number of cases that this invocation has run.
@@ -72,7 +71,7 @@ impl CheckCommand<'_> {
         shared.losses = self.losses.clone();
         let generates_programs = generated::are_generated(self.selection, self.corpus);
         if generates_programs {
-            // They run in several batches, each of which would otherwise begin to count anew.
+            // Generated programs run in several batches, which must share the counter that numbers their resources.
             shared = shared.with_prefix(&options.prefix);
         }
         options.shared = Arc::new(shared.with_recorder(recorder.clone().or(spare_recorder)));
@@ -138,7 +137,7 @@ impl CheckCommand<'_> {
     fn rerun_policy(&self, setup: &TargetSetup) -> RerunPolicy {
         let args = self.args;
         let criteria = args.criteria(self.corpus, &self.expectation_file, Some(setup));
-        // In a first look and in a list of rules, a case that has had a process to itself needs no explanation.
+        // In a smoke run or a list of rules, a case that had its own process needs no rerun to explain its failure.
         let runs_alone = setup.description.movable_clock && setup.started.is_some();
         let is_overview = self.is_first_look() || args.path_of_rules(self.selection).is_some();
         let needs_explanations = !(is_overview && runs_alone);
@@ -152,8 +151,8 @@ impl CheckCommand<'_> {
         }
     }
 
-    /// The cases that this run may leave out, each with those that replace it. Expectations hold a case to its verdict,
-    /// and the quick profile has time for every case with little data.
+    /// The cases that this run may skip, each with the cases that replace it. A case that the expectations list always
+    /// runs, and only smoke skips cases with little data.
     fn replacements(&self) -> BTreeMap<String, Vec<String>> {
         let may_leave_out = self.args.profile != Profile::Full
             && self.selection.ids.is_empty()

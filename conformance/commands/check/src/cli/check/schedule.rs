@@ -1,7 +1,8 @@
 //! The order in which the cases and the generated programs of a run begin, and their results so far.
 //!
-//! A *load* sends whole rates. It would disturb the other cases, and a service that leaks the slots of a quota stays
-//! broken after it. On AWS and among the promises, the loads and the generated rates therefore run apart:
+//! A *load* is a case that sends calls at the full documented rate, or in a burst. It would disturb the other cases,
+//! and a service that leaks the slots of a quota stays broken after it. On AWS and in a run of the promises, the loads
+//! and the generated rate programs therefore run separately:
 //!
 //! | service | they run |
 //! | --- | --- |
@@ -90,7 +91,7 @@ impl Run<'_> {
         Ok(results)
     }
 
-    /// What is known when the run ends early. A pass whose throttle has not been explained yet is none.
+    /// The results of a run that ends early. A throttled pass counts as unfinished, because it needs a paced rerun.
     pub fn results_so_far(&self) -> Vec<CaseResult> {
         let results = self.so_far.take().into_values().map(|result| {
             let lacks_paced_run = self.options.shared.is_throttled(&result.id);
@@ -125,11 +126,11 @@ impl Run<'_> {
         self.run_unexplained(cases, pool).await
     }
 
-    /// Runs cases without the second runs that explain a failure. Shrinking does that better for a history, and a load
-    /// does it itself.
+    /// Runs cases without the reruns that explain a failure. Shrinking explains a generated history better, and a load
+    /// explains itself.
     async fn run_unexplained(&self, cases: &[&Case], pool: &Arc<Pool>) -> Results {
         let mut options = self.options.clone();
-        // A service that never deletes expired items would otherwise cost minutes, for what is no promise.
+        // A service that never deletes expired items would otherwise cost minutes, although no promise covers that.
         options.policy.skips_real_timers = true;
         let reruns = RerunPolicy { expectations: None, ..self.steering.reruns.clone() };
         let pool = self.pool_without_http().unwrap_or_else(|| pool.clone());
@@ -151,8 +152,8 @@ impl Run<'_> {
         generation.search.run_rates(kinds, &features, &run).await
     }
 
-    /// The model behind the embedded server, which takes less than half the time without HTTP. A recording is of one
-    /// target.
+    /// Direct access to a model like the embedded server's, which takes less than half the time of HTTP. `None` while
+    /// recording, because a recording has a single target.
     fn pool_without_http(&self) -> Option<Arc<Pool>> {
         if self.setup.embedded_server.is_none() || self.options.shared.recorder().is_some() {
             return None;

@@ -25,7 +25,7 @@ impl CheckArgs {
         let path_text = path.display();
         let mut cases = ReportFile::read(path)?.report.cases;
         cases.retain(|it| it.verdict != Verdict::Pass);
-        // A red gate is about what got worse, and not about the known failures beside it.
+        // After a failed gate, rerun only what got worse, and not the known failures.
         match cases.iter().any(|it| it.standing == Standing::Unexpected) {
             true => cases.retain(|it| matches!(it.standing, Standing::Unexpected | Standing::Weak)),
             false => cases.retain(|it| it.verdict == Verdict::Fail),
@@ -39,19 +39,19 @@ impl CheckArgs {
         }
     }
 
-    /// A gate and the larger profiles get all cases about the path of `--path`, and a maintainer's loop only those of
-    /// its rules.
+    /// The cases of `--path`. By default these are only the cases of the path's rules, for a quick edit-and-test loop.
+    /// A baseline, expectations or another profile add the cases with generated data.
     fn path_cases(&self) -> Option<PathCases> {
         let is_gate = self.has_expectations() || self.against.name().is_some();
         self.path.map(|path| PathCases { path, has_generated_data: is_gate || self.profile != Profile::Gate })
     }
 
-    /// Generates only the cases that the options name, if they name any.
+    /// Loads the corpus. Generating cases is slow, so only those that the options can select are loaded.
     fn load(&self, source: &Source, failed_ids: &[String]) -> Result<Corpus, CorpusError> {
         let ids = self.cases.iter().chain(failed_ids).chain(&self.explain);
         let ids = BTreeSet::from_iter(ids.map(String::as_str));
         let names_none = ids.is_empty() && self.filters.is_empty() && self.case_files.is_empty();
-        // With a level or a tier, only its steps tell whether a case counts among those that smoke has left out.
+        // With a level or a tier, all cases are loaded: counting those that smoke leaves out needs their steps.
         let is_plain_smoke = self.is_smoke() && self.level.is_none() && self.tier() != Tier::Data;
         if names_none && self.profile == Profile::Promises && self.resume.is_none() {
             return Corpus::load_selected(source, &Promise::is_sampled);

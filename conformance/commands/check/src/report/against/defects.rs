@@ -1,4 +1,5 @@
-//! Groups the differences between two builds by their likely cause, and words each group. This changes no standing.
+//! Groups the differences between two builds (*sightings*) by their likely cause, and writes a report entry for each
+//! group. Grouping does not change whether a difference fails the comparison.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -79,7 +80,7 @@ impl<'a> Example<'a> {
     fn title(&self) -> String {
         let cause = mask_volatile(&words::cause(&self.finding));
         match (&self.finding.insight, self.finding.tier()) {
-            // These words are made to follow the name of the path.
+            // This cause is worded to follow the name of the recovery path.
             (Some(Insight::FailedImport { .. }), Some(Tier::Behaviour)) => {
                 format!("import: {cause}")
             }
@@ -105,8 +106,8 @@ impl<'a> Example<'a> {
         ("also".to_owned(), shortened(&words::plain_names(&text), SHOWN_CHARS_MAX))
     }
 
-    /// The clause that tells its cause from others with the same title. It is part of the name of an entry, which must
-    /// not change.
+    /// The clause that distinguishes this cause from others with the same title. It is part of the name that `--accept`
+    /// takes, so it must stay stable.
     fn clause(&self) -> &str {
         let of_path =
             self.finding.recovery_path().filter(|_| self.case.has_shared_table() || self.case.kind().is_fixed());
@@ -114,7 +115,7 @@ impl<'a> Example<'a> {
         (self.finding.clause.as_deref().or(of_path)).unwrap_or(self.case.clause())
     }
 
-    /// Less is more important.
+    /// A sort key: the most important example comes first.
     fn rank(&self) -> (Tier, bool) {
         let tier = match self.sighting.is_crash() {
             true => Tier::Data,
@@ -133,8 +134,8 @@ impl<'a> Example<'a> {
         Some(first.printed.get(start..)?.join("\n")).filter(|it| !it.is_empty())
     }
 
-    /// Less is plainer.
-    fn intricacy(&self) -> (bool, usize, &str, Option<usize>) {
+    /// A sort key: the simplest example comes first.
+    fn complexity(&self) -> (bool, usize, &str, Option<usize>) {
         let is_generated = self.case.has_generated_data() || self.case.kind().is_fixed();
         (is_generated, flattened(&self.case.steps).len(), &self.case.id, self.finding.step.index.or(Some(usize::MAX)))
     }
@@ -159,7 +160,7 @@ fn add_cause(entry: &mut Entry, cause: &DefectCause, examples: &[Example<'_>]) {
     }
 }
 
-/// The first steps at which `examples` show in the case `id`, with which they begin, one on each line.
+/// The first few steps of the case `id` that show the difference, one on each line. `examples` begins with that case.
 fn steps_in_case(examples: &[Example<'_>], id: &str) -> String {
     let of_case = examples.iter().take_while(|it| it.case.id == id);
     let mut steps = Vec::from_iter(of_case.map(|it| words::step(&it.finding)));
@@ -205,7 +206,7 @@ impl Sources<'_> {
         causes.sort_by_cached_key(|(_, examples)| examples.iter().map(Example::rank).min());
         let mut entries = Vec::<Entry>::new();
         for (cause, mut examples) in causes {
-            examples.sort_by(|a, b| a.intricacy().cmp(&b.intricacy()));
+            examples.sort_by(|a, b| a.complexity().cmp(&b.complexity()));
             let Some(first) = examples.first() else {
                 continue;
             };
@@ -240,7 +241,7 @@ impl Sources<'_> {
         entries
     }
 
-    /// The entry that tells `first`, the plainest of the `examples` of a cause.
+    /// The entry that describes `first`, the simplest of the `examples` of a cause.
     fn entry(&self, first: &Example<'_>, examples: &[Example<'_>]) -> Entry {
         let (sighting, finding) = (first.sighting, &first.finding);
         let is_repair = sighting.standing == BaselineStanding::Better;
@@ -265,7 +266,7 @@ impl Sources<'_> {
         if let Some(clause) = rule.and_then(|it| self.corpus.clauses.get(it)) {
             entry = entry.with("clause", clause.citation());
         }
-        // The insight may be about a defect that the other build has too.
+        // The insight, which explains many wrong items at once, may be about a defect that both builds have.
         let is_alone = sighting.difference.other.is_none_or(|it| !it.is_wrong());
         if is_alone
             && words::names_cause(finding)

@@ -1,5 +1,5 @@
-//! Words what two builds of a service could not be compared in: cases that the change has not finished, and steps that
-//! neither has reached.
+//! Reports where two builds of a service could not be compared: cases that the changed build has not finished, and
+//! steps that neither build has reached.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,7 +27,7 @@ fn step_count(steps: &[Action]) -> usize {
 }
 
 impl Sources<'_> {
-    /// `furthest` has the repetition of each case that the change has finished only then.
+    /// The entries for all gaps. `furthest` is the change's report, with complete repetitions in place of cut-off runs.
     pub(super) fn gaps(&self, command: &str, furthest: &Report) -> Vec<Entry> {
         let by_id = BTreeMap::from_iter(self.corpus.cases.iter().map(|it| (&it.id, it)));
         let cases = self.suspects.samples().filter_map(|pairs| {

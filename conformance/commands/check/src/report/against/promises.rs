@@ -1,4 +1,4 @@
-//! The rows of the promises on both builds.
+//! Compares the answers (kept, broken and so on) that the baseline and the changed build get for each promise.
 
 use lookback_gate::baseline::{BaselineStanding, ComparedPromise, Entry, PromiseCell};
 
@@ -43,8 +43,8 @@ pub(super) fn unexplained(
     let mut unexplained = Vec::new();
     for (before, now) in of_baseline.promises.iter().zip(&of_change.promises) {
         let has_entry = |id: &String| {
-            let mut told = entries.iter().filter(|it| it.standing != BaselineStanding::Note);
-            told.any(|it| it.cases.contains(id))
+            let mut non_notes = entries.iter().filter(|it| it.standing != BaselineStanding::Note);
+            non_notes.any(|it| it.cases.contains(id))
         };
         let has_accepted = entries.iter().any(|it| it.standing == BaselineStanding::Accepted);
         let is_explained = is_red || now.case.as_ref().map_or(has_accepted, has_entry);

@@ -1,4 +1,4 @@
-//! Words one difference between two builds for the report of `check`: the request, and what each build has returned.
+//! Describes one difference between two builds in the report of `check`: the request, and what each build has returned.
 //!
 //! A [`CaseSighting`] is such a difference, with the runs of both builds. One of them has the defect, of which a
 //! [`Finding`] is an example.

@@ -1,4 +1,4 @@
-//! The order of the causes of wrong data, and of their examples, on a screen that has room for few.
+//! Orders the causes of wrong data and their example cases, so that the few that fit on a screen are the most useful.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,8 +9,8 @@ use lookback_findings::words;
 use super::most_important;
 use crate::report::CaseReport;
 
-/// How much a reader has to take in to understand a case. The best example has strong evidence, says why, is a simple
-/// failure report or lists its few items, shows no other defect, and fails early.
+/// A sort key for how hard a case is to understand. The best example has strong evidence, has a known reason, is a
+/// simple fixed scenario or lists its few items, shows no other defect, and fails early.
 pub(in crate::report) fn size(case: &CaseReport) -> impl Ord + '_ {
     let findings = case.new_findings();
     let judged = findings.iter().filter(|it| it.tier().is_some());
@@ -25,7 +25,7 @@ pub(in crate::report) fn size(case: &CaseReport) -> impl Ord + '_ {
     )
 }
 
-/// How well a case opens a report. The least comes first.
+/// A sort key for how well a case suits the top of a report. The lowest value is the best.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Lead {
     /// A user notices a job that fails, but not wrong items in one that succeeds.
@@ -56,7 +56,7 @@ impl Lead {
     }
 }
 
-/// Counts, for each row of the table of paths, the causes that have had their turn.
+/// Counts the causes that each recovery path has had so far, so that the paths can take turns in the list.
 #[derive(Default)]
 pub(super) struct TurnsByRow(BTreeMap<Option<RecoveryPath>, usize>);
 

@@ -183,7 +183,6 @@ fn differences(findings: &[&Finding]) -> Html {
     }
 }
 
-/// A text with a button that copies it.
 fn copyable(name: &str, label: &str, text: &str) -> Html {
     html! {
         div.copyable {

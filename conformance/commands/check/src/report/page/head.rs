@@ -83,7 +83,7 @@ pub fn header(
     }
 }
 
-/// The failure reports of the failures. A comparison with a baseline tells its own.
+/// The failure reports of the cases that need attention. A comparison with a baseline prints its own instead.
 fn failures(report: &Report, paths: &PathsRow, gate: PageGate<'_>) -> Html {
     let mut failing = Vec::from_iter(&report.cases);
     failing.retain(|it| it.needs_attention() && !matches!(gate, PageGate::Baseline(_)));

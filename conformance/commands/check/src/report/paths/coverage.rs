@@ -1,4 +1,4 @@
-//! Whether a run has judged each recovery path that its selection asks for.
+//! Records whether a run has judged each recovery path that it was asked to test, so that it cannot pass without that.
 
 use std::collections::BTreeMap;
 

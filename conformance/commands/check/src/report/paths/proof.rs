@@ -1,4 +1,4 @@
-//! The least that a path has to bring back for "right data": a state that its table is no longer in.
+//! Requires that a recovery path has brought back an earlier state of a table before a report says "right data".
 //!
 //! Without that, a service that copies the live table whenever it is asked for the past would pass.
 
@@ -9,7 +9,7 @@ use lookback_client::Operation::{
 };
 use lookback_findings::finding::RecoveryPath;
 
-/// What none of the cases that found right data has done, if anything.
+/// The required test, in words, if none of the cases that found `right` data has made it.
 pub fn missing<'c>(path: Option<RecoveryPath>, mut right: impl Iterator<Item = &'c Case>) -> Option<&'static str> {
     let (proves, words): (fn(&Case) -> bool, _) = match path? {
         RecoveryPath::Backup => (restores_after_a_change, "restored a backup after its table had changed"),

@@ -1,4 +1,4 @@
-//! How much of a path its cases have seen.
+//! Finds the [`Dimension`]s of a recovery path (aspects such as edge-case keys) that a run has not judged.
 
 use std::collections::BTreeMap;
 

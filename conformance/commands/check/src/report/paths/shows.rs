@@ -1,4 +1,6 @@
-//! What the ending of one case shows about the live table and about its path.
+//! Classifies one case's result for the table of recovery paths. For example, if a restored table lacks an item that
+//! the *live table* (its source) had, the path shows wrong data. If the source lacked the item too, the live table
+//! does.
 
 use lookback_case_format::case::Case;
 use lookback_case_format::corpus::Corpus;
@@ -35,7 +37,7 @@ pub(super) struct CaseEnding {
     pub verdict: Verdict,
     pub reason_kind: ReasonKind,
     pub differences: Option<KnownDifferences>,
-    /// False if an early release has recorded it, whose blame says too little about other paths than the case's own.
+    /// False for a result of an early release, which does not reliably say if a path other than the case's is at fault.
     pub has_evidence_of_blame: bool,
 }
 
@@ -56,7 +58,7 @@ impl CaseEnding {
     }
 }
 
-/// What a case shows unless it has failed in a known way.
+/// What a case shows if it has no recorded differences.
 fn without_differences(ending: &CaseEnding) -> Shows {
     match (ending.verdict, ending.reason_kind) {
         (Verdict::Pass, _) => Shows::RightData,
@@ -118,7 +120,7 @@ pub(super) fn of_live_table(corpus: &Corpus, case: &Case, ending: &CaseEnding) -
         return without_differences(ending);
     };
     let defects = entries.iter().filter_map(|it| live_defect(corpus, case, &entries, it));
-    // What a path has lost, or nobody has compared, says nothing about the live table.
+    // Items that a path has lost, or that were not compared, say nothing about the live table.
     let is_compared = entries.iter().all(|it| it.tier > Some(Tier::Data));
     defects.min().unwrap_or(match is_compared {
         true => Shows::RightData,
@@ -137,7 +139,7 @@ pub(super) fn of_path(corpus: &Corpus, case: &Case, column: Option<RecoveryPath>
     let own = Vec::from_iter(own);
     let evidence = CaseEvidence::of(corpus, case);
     let is_strong = |it: &KnownFinding| !evidence.case_strength.is_weak() || evidence.stronger_clause(it).is_some();
-    // Items that nobody is blamed for leave open the path by which they came, and no other.
+    // Wrong items of unknown origin leave only the path by which they came unjudged.
     let unjudged = entries.iter().filter(|it| it.blamed == Blamed::Unjudged);
     let unjudged = Vec::from_iter(unjudged.map(|it| recovery_paths::of_comparison(case, &it.step)));
     let uncompared = Vec::from_iter(entries.iter().filter(|it| it.kind == Kind::NotCompared));
@@ -170,7 +172,7 @@ pub(super) fn of_path(corpus: &Corpus, case: &Case, column: Option<RecoveryPath>
     }
 }
 
-/// What a case of another column shows against a path. Its right items say less than those of the path's own cases.
+/// What a case of another column shows against a path. Only problems count: right data needs the path's own cases.
 pub(super) fn against_path(corpus: &Corpus, case: &Case, path: RecoveryPath, ending: &CaseEnding) -> Option<Shows> {
     let is_about_path = |it: &&KnownFinding| match it.blamed {
         Blamed::Unjudged => recovery_paths::of_comparison(case, &it.step) == Some(path),

@@ -1,9 +1,8 @@
-//! Which findings of a case break its promise, and how to say that in a few words.
+//! Decides which findings of a case are *breaches*, which break the case's promise, and describes each in a few words.
 //!
 //! Any failure of a promise's own case breaks it, with three exceptions:
 //!
-//! - it is another's: the live table explains it, a limit on restores does, or it is of a call that only prepares the
-//!   table;
+//! - something else is at fault: the source table, a limit on restores, or a call that only prepares the table;
 //! - a request was rightly rejected, only with another error or message;
 //! - a case of the promise that it [rests on](Promise::rests_on) has the same failure. A backup that is wrong while its
 //!   table exists says nothing about the deletion of that table.
@@ -22,11 +21,11 @@ use crate::check::Promise;
 /// The start of a step's `note` that says what a failure of that step means for the promise.
 const OTHERWISE: &str = "Otherwise ";
 
-/// The findings that break the promise of their case, the one that tells most first.
+/// The findings that break the promise of their case, the most informative first.
 pub fn of<'f>(promise: &Promise, case: &Case, findings: &[&'f Finding]) -> Vec<&'f Finding> {
     let mut breaches = findings.to_vec();
-    breaches.retain(|it| !is_harmless(it) && is_own(promise, case, it));
-    // An index is compared with the entries of the right items, which a copy of a wrong table cannot have.
+    breaches.retain(|it| !is_harmless(it) && is_about_promise(promise, case, it));
+    // An index is compared with the expected items, so it is bound to differ if the source table was already wrong.
     if findings.iter().any(|it| it.blamed.is_live_table() && it.shows_wrong_items() && !is_of_index(it)) {
         breaches.retain(|it| !(is_of_index(it) && it.shows_wrong_items()));
     }
@@ -61,7 +60,7 @@ pub fn are_alike(one: &Finding, other: &Finding) -> bool {
     one.operation() == other.operation() && is_same_result
 }
 
-fn is_own(promise: &Promise, case: &Case, finding: &Finding) -> bool {
+fn is_about_promise(promise: &Promise, case: &Case, finding: &Finding) -> bool {
     let is_check = finding.early_end_verdict().is_none() && finding.kind != Kind::NotCompared;
     match finding.blamed {
         _ if !is_check || finding.is_broken_relation() => false,
@@ -107,7 +106,7 @@ fn is_of_index(finding: &Finding) -> bool {
     finding.step.kind == StepKind::Items { reads_index: true }
 }
 
-/// Wrong items come first, then a rejection or a backup that is not listed, and then the items that it has cost.
+/// Wrong items come first, then a wrong index, a rejection or an unlisted backup, then items that never came back.
 fn rank(finding: &Finding) -> u8 {
     match finding.kind {
         _ if finding.shows_wrong_items() && !is_of_index(finding) => 0,
@@ -128,7 +127,7 @@ pub fn meaning<'c>(case: &'c Case, finding: &Finding) -> Option<&'c str> {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Breach {
     pub words: String,
-    /// Whether they say no more than how many items are wrong.
+    /// Whether `words` says no more than how many items are wrong.
     pub is_count: bool,
     pub finding: Box<Finding>,
 }

@@ -18,7 +18,7 @@ use super::{Answer, PromiseRow, breach, case_of, run_of};
 use crate::check::Promise;
 use crate::report::{CaseReport, Report};
 
-/// The rows of the promises of which a run has tried anything, as a file lists them.
+/// The answers to record in the expectations: one for each promise of which any case has run.
 pub fn expected_rows(report: &Report) -> BTreeMap<String, ExpectedRow> {
     let mut rows = BTreeMap::new();
     for (row, promise) in report.promises.iter().zip(Promise::all()) {
@@ -31,7 +31,7 @@ pub fn expected_rows(report: &Report) -> BTreeMap<String, ExpectedRow> {
     rows
 }
 
-/// Notes in each row what the `file` says of it.
+/// Adds to each row the answer that the `file` expects.
 pub fn compare_with_expectations(report: &mut Report, corpus: &Corpus, file: &Expectations) {
     let mut rows = std::mem::take(&mut report.promises);
     for (row, promise) in rows.iter_mut().zip(Promise::all()) {
@@ -77,14 +77,14 @@ fn has_new_breach(corpus: &Corpus, report: &Report, promise: &Promise) -> bool {
 }
 
 impl PromiseRow {
-    /// Whether the expectations call it broken, and it is kept.
+    /// Whether the expectations call the promise broken, but it is kept.
     pub(super) fn is_mended(&self) -> bool {
         self.answer == Answer::Kept && self.expected_answer == Some(Answer::Broken)
     }
 }
 
-/// A sentence for each promise that is kept now because a listed case is repaired. Its entry would hide the next
-/// regression.
+/// A message for each promise that is kept because a listed case is repaired. The outdated entry in the expectations
+/// would hide the next regression.
 pub fn repairs(report: &Report) -> Vec<String> {
     let mut sentences = Vec::new();
     for (row, promise) in report.promises.iter().zip(Promise::all()) {

@@ -19,7 +19,7 @@ pub const MARKS: (&str, &str) = ("<!-- promises:begin -->\n", "<!-- promises:end
 const COLUMNS_MIN: usize = 100;
 
 impl PromiseRow {
-    /// Its cell.
+    /// The answer with its reason.
     pub fn in_words(&self) -> String {
         match (&self.shown, &self.reason) {
             (Some(shown), Some(reason)) => format!("{shown}; {reason}"),
@@ -28,7 +28,7 @@ impl PromiseRow {
         }
     }
 
-    /// The class of its colour on a page.
+    /// The row's CSS class.
     pub fn style(&self) -> &'static str {
         match self.answer {
             Answer::Kept => "good",
@@ -37,7 +37,7 @@ impl PromiseRow {
         }
     }
 
-    /// Its cell, with what the expectations say of it.
+    /// The answer, with what the expectations say of it.
     fn beside_expectations(&self) -> String {
         let cell = self.in_words();
         match self.expected_answer {
@@ -49,7 +49,7 @@ impl PromiseRow {
         }
     }
 
-    /// Its cell in a table. A reason may have the name of an error, which the service has chosen.
+    /// The answer as a Markdown cell. It is escaped, because a reason may quote an error name from the service.
     fn in_markdown(&self) -> String {
         let mut cell = String::new();
         for character in sanitised(&self.in_words()).replace('\n', " ").chars() {
@@ -154,7 +154,7 @@ pub fn section(report: &Report) -> Html {
     }
 }
 
-/// A test for each promise. Unless the promises `decide` the outcome, none fails.
+/// A JUnit test for each promise. None fails unless the promises `decide` the outcome.
 pub fn junit_tests(report: &Report, decide: bool) -> impl Iterator<Item = Test> {
     report.promises.iter().map(move |row| Test {
         suite: PROFILE.to_owned(),

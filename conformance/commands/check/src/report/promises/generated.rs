@@ -1,4 +1,5 @@
-//! What the generated programs add to the rows that the cases have left standing.
+//! Updates the promises that no case has broken with the results of the generated *histories*: random programs of
+//! writes and recoveries. [`rates`] does the same for the generated rate programs.
 //!
 //! | the programs | the promise is |
 //! | --- | --- |
@@ -116,7 +117,7 @@ fn is_breach_of(
     if promise.path != Some(path) || path != RecoveryPath::Backup {
         return promise.path == Some(path);
     }
-    // Two promises are about backups. The second is broken by what needs the deletion of a table.
+    // Two promises are about backups. A failure that needs a table's deletion breaks the one about survival.
     let is_about_survival = promise.rests_on.is_some();
     if let Some(needs_deletion) = shrunk.and_then(Shrunk::needs_deletion) {
         return needs_deletion == is_about_survival;
@@ -126,9 +127,9 @@ fn is_breach_of(
     follows_deletion == is_about_survival && !is_known
 }
 
-/// Says what the programs have not judged of a path on which they have found no damage.
+/// For a path without damage: notes in its row what the programs have not been able to judge.
 fn add_gaps(row: &mut PromiseRow, all: &[&Recoveries<'_>], programs: &[Ran<'_>]) {
-    if let Some((program, why)) = all.iter().find_map(|it| Some((it.history, it.doubt()?))) {
+    if let Some((program, why)) = all.iter().find_map(|it| Some((it.history, it.why_inconclusive()?))) {
         return row.overrule(Answer::NotJudged, why, Some(&program.case.id));
     }
     let planned_count: usize = all.iter().map(|it| it.planned_count).sum();
@@ -148,7 +149,7 @@ fn add_gaps(row: &mut PromiseRow, all: &[&Recoveries<'_>], programs: &[Ran<'_>])
     }
 }
 
-/// The recoveries of each history on a path. Of one that was generated again, the run that has made the most counts.
+/// The recoveries of each history on a path. If a history was generated again, its run with the most recoveries counts.
 fn furthest<'r, 'a>(path: RecoveryPath, all: &'r [Recoveries<'a>]) -> Vec<&'r Recoveries<'a>> {
     let mut by_number = BTreeMap::new();
     for recoveries in all.iter().filter(|it| it.path == path) {
@@ -161,7 +162,7 @@ fn furthest<'r, 'a>(path: RecoveryPath, all: &'r [Recoveries<'a>]) -> Vec<&'r Re
 }
 
 impl<'a> Recoveries<'a> {
-    /// Those of each path that a program takes, if it is a history.
+    /// The recoveries of a program on each path that it uses. Empty unless the program is a history.
     fn of(history: Ran<'a>) -> Vec<Self> {
         let Ran { case, run } = history;
         let Some(Generated::History(plan)) = Generated::of_id(&case.id) else {
@@ -186,8 +187,8 @@ impl<'a> Recoveries<'a> {
         by_path.into_values().collect()
     }
 
-    /// Why the history may have met a defect of the path, without being able to tell.
-    fn doubt(&self) -> Option<String> {
+    /// Why the history cannot rule out a defect of the path: it has no verdict, or unexplained wrong items.
+    fn why_inconclusive(&self) -> Option<String> {
         let Ran { case, run } = self.history;
         let (verdict, reason) = run.ending();
         let has_no_verdict = matches!(verdict, Verdict::Indeterminate | Verdict::Pending);

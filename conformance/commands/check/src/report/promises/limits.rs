@@ -1,4 +1,4 @@
-//! What a whole run says about the rate limits, beyond the cases and programs of that promise.
+//! Updates the promise about rate limits with what the whole run shows: any case may be throttled too early.
 
 use lookback_findings::finding::Verdict;
 use lookback_findings::verdict::Throttles;
@@ -32,7 +32,7 @@ pub fn add_throttles(rows: &mut [PromiseRow], throttles: &Throttles) {
     let (answer, reason) = match (row.answer, too_early) {
         (Answer::Broken, _) => return,
         (_, Some(operation)) => (Answer::Broken, breach::throttled_too_early(operation.into())),
-        // After such a throttle, no rates are generated.
+        // After such a throttle, no rate programs are generated.
         (answer, None) if throttles.may_be_of_others && (answer == Answer::Kept || row.is_partly_kept) => {
             let reason = "calls were throttled, but other clients may share the limits";
             (Answer::NotJudged, reason.to_owned())

@@ -1,5 +1,5 @@
-//! What the record of losses adds to the rows. Any case may see a loss, also one of another promise, or a run whose
-//! result was replaced.
+//! Breaks the promise of each recovery path on which data was lost. Any case may see a loss, including a case of
+//! another promise, or an attempt whose result was replaced by a rerun.
 
 use lookback_findings::finding::RecoveryPath;
 use lookback_reporting::losses::Loss;
@@ -8,14 +8,14 @@ use super::{Answer, PromiseRow};
 use crate::check::Promise;
 use crate::report::Report;
 
-/// Whether a loss is on the path of a promise. That of exports includes the incremental ones.
+/// Whether a loss is on the recovery path of a promise. The promise about exports includes incremental exports.
 fn is_on_path(loss: &Loss, promise: &Promise) -> bool {
     let incremental = (promise.path == Some(RecoveryPath::Export)).then_some(RecoveryPath::Incremental);
     let mut paths = promise.path.into_iter().chain(incremental);
     paths.any(|it| loss.path.as_deref() == Some(it.name()))
 }
 
-/// The rows of the promises on whose path a loss is, beginning with that of its own case.
+/// The indexes of the promises about the loss's recovery path, beginning with the promise whose case saw the loss.
 fn positions(loss: &Loss) -> Vec<usize> {
     let mut promises = Vec::from_iter(Promise::all().iter().enumerate());
     promises.retain(|(_, it)| is_on_path(loss, it));
@@ -23,8 +23,8 @@ fn positions(loss: &Loss) -> Vec<usize> {
     promises.into_iter().map(|(position, _)| position).collect()
 }
 
-/// Breaks a row for each loss on a path whose rows all stand. A loss that is in doubt leaves that row without a
-/// verdict.
+/// Breaks a promise for each loss on a path that has no broken promise yet. An uncertain loss, such as one that
+/// Lookback may have caused, only makes the promise "not judged".
 pub fn add(rows: &mut [PromiseRow], report: &Report) {
     let mut losses = Vec::from_iter(report.losses.iter());
     losses.sort_by_key(|it| it.doubt.is_some());
@@ -47,7 +47,7 @@ pub fn add(rows: &mut [PromiseRow], report: &Report) {
     }
 }
 
-/// Whether a row that fails the run stands for a loss.
+/// Whether a broken promise that fails the run already reports this loss.
 pub fn tells(report: &Report, loss: &Loss) -> bool {
     let mut rows = report.promises.iter().zip(Promise::all());
     rows.any(|(row, promise)| {

@@ -1,7 +1,7 @@
-//! What the generated rates and quotas add to the row of the rates, if the cases have left it standing.
+//! Updates the promise about rate limits with the results of the generated rate programs, unless a case has broken it.
 //!
-//! A call that any of them has had refused for a limit breaks it. It is kept only if the patterns have passed. A series
-//! of jobs that another defect or the time has ended is named as left out.
+//! A call that is wrongly refused for a limit breaks the promise. The promise is kept only if the program with patterns
+//! of calls has passed. A series of jobs that another defect or the time limit has ended is listed as left out.
 
 use lookback_case_format::case::Case;
 use lookback_findings::finding::{Finding, Place, Verdict};

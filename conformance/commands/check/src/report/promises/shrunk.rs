@@ -1,5 +1,5 @@
-//! The reason of a row that a long history has broken. The history has much that its failure does not need, so only
-//! what is left after shrinking may be named.
+//! Gives a promise that a long history has broken its reason. Most steps of the history are irrelevant to the failure,
+//! so the reason may only name what is left after shrinking.
 
 use lookback_case_format::corpus::Corpus;
 use lookback_command::counted;
@@ -13,11 +13,11 @@ use super::PromiseRow;
 pub struct Shrunk {
     pub case_id: String,
     pub step: StepId,
-    /// `None` if the failure did not come again by its own calls.
-    told: Option<Told>,
+    /// `None` if the failure could not be reproduced by the case's calls alone.
+    told: Option<Reproduced>,
 }
 
-struct Told {
+struct Reproduced {
     reason: String,
     needs_deletion: bool,
     has_long_wait: bool,
@@ -31,7 +31,7 @@ impl Shrunk {
             let mut failure_report = shrunk.failure_report(clause);
             let (calls, reason) = (counted(shrunk.call_count(), "call"), shrunk.reason());
             failure_report.title = format!("FAIL  {case_id}, shrunk to {calls}: {reason}");
-            Told {
+            Reproduced {
                 reason,
                 needs_deletion: shrunk.deletes_table_after_backup(),
                 has_long_wait: shrunk.has_long_wait(),
@@ -46,7 +46,7 @@ impl Shrunk {
         self.told.as_ref().map(|it| it.needs_deletion)
     }
 
-    /// `None` if the failure did not come again by its own calls.
+    /// `None` if the failure could not be reproduced by the case's calls alone.
     pub fn into_failure_report(self) -> Option<FailureReport> {
         self.told.map(|it| it.failure_report)
     }
@@ -65,9 +65,9 @@ pub fn add(row: &mut PromiseRow, all: &[Shrunk]) {
     let breach = row.case.as_deref().zip(row.breach.as_deref());
     let shrunk = breach.and_then(|(case_id, finding)| of(all, case_id, finding));
     let told = shrunk.and_then(|it| it.told.as_ref());
-    // If the failure needs the wait, the words of its short case stand.
-    if let Some(told) = told.filter(|it| !(row.names_wait && it.has_long_wait)) {
-        row.reason = Some(told.reason.clone());
-        row.failure_report = Some(told.failure_report.clone());
+    // If the failure needs the long wait, keep the original reason, which names that wait.
+    if let Some(found) = told.filter(|it| !(row.names_wait && it.has_long_wait)) {
+        row.reason = Some(found.reason.clone());
+        row.failure_report = Some(found.failure_report.clone());
     }
 }

@@ -1,4 +1,4 @@
-//! What the result of one case shows of the promise in whose sample it is.
+//! Classifies what one case's result shows about its promise. The parent module combines these *signs* into an answer.
 
 use lookback_case_format::case::Case;
 use lookback_case_format::corpus::Corpus;
@@ -17,20 +17,20 @@ use crate::report::{CaseReport, Report};
 /// No `--max-wait` is suggested for a case that waits longer, in seconds.
 const REAL_WAIT_S_MAX: f64 = 3600.0;
 
-/// What one case shows of its promise. Of several, the first variant here decides.
+/// What one case shows about its promise. If the cases differ, the variant that is declared first decides.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PromiseSign {
     Broken(Breach),
     NotOffered(String),
     Stopped(String),
     LeftOut(String),
-    /// A longer `--max-wait` would judge it.
+    /// The case needs a longer `--max-wait`.
     Hurried(String),
-    /// Only a movable clock or `--resume` would.
+    /// The case needs a movable clock or `--resume`.
     TakesDays(String),
     /// The service has rejected the set-up of its table.
     LacksSetting,
-    /// It has failed, but no strong evidence says that the service is wrong.
+    /// The case has failed, but no strong evidence says that the service is wrong.
     WeakFailure,
     Kept,
 }

@@ -1,4 +1,4 @@
-//! Spares a run the long histories of a promise that a short case has already broken.
+//! Skips the long histories of a promise that a short case has already broken.
 
 use lookback_case_format::case::Case;
 use lookback_case_format::corpus::Corpus;
@@ -10,8 +10,8 @@ use crate::check::{PathQuestion, Promise};
 
 pub struct TableOfPromises<'a>(pub &'a Corpus);
 
-/// The promise of a case, unless another one shares its path. Only all their cases together tell which of the two a
-/// defect breaks.
+/// The promise of a case, unless another promise has the same recovery path. All cases of both promises are then needed
+/// to decide which of the two a defect breaks.
 fn independent_promise(case: &Case) -> Option<&'static Promise> {
     let all = Promise::all();
     let own = all.iter().find(|promise| {

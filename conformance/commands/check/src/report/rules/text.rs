@@ -1,4 +1,4 @@
-//! The rules of a path for a terminal.
+//! Prints the report of `--path`: the broken rules of each stage of implementation, and the worst failure.
 
 use std::collections::BTreeMap;
 
@@ -88,8 +88,8 @@ pub fn text(report: &Report, path: RecoveryPath, outcome: &Outcome, next: &str, 
     let has_strong_failure = rows.iter().any(|it| !it.is_weak && it.case.is_some());
     let mut failure_reports = Vec::from_iter(rows.iter().flat_map(|it| &it.failure_reports));
     failure_reports.sort_by_key(|(rank, _)| *rank);
-    let told_count = if layout.verbose { failure_reports.len() } else { 1 };
-    for (_, failure_report) in failure_reports.iter().take(told_count) {
+    let shown_count = if layout.verbose { failure_reports.len() } else { 1 };
+    for (_, failure_report) in failure_reports.iter().take(shown_count) {
         text += &format!("\n{}", failure_report.text(layout.columns));
     }
 
@@ -100,8 +100,8 @@ pub fn text(report: &Report, path: RecoveryPath, outcome: &Outcome, next: &str, 
         let line = format!("{}: {}", ids.join(", "), plain::cut(why, REASON_CHARS_MAX));
         foot.line(std::mem::take(&mut label), &line);
     }
-    if let untold @ 1.. = failure_reports.len().saturating_sub(told_count) {
-        let failure_reports = counted(untold, "more failure");
+    if let hidden @ 1.. = failure_reports.len().saturating_sub(shown_count) {
+        let failure_reports = counted(hidden, "more failure");
         foot.line("details", &format!("--verbose tells {failure_reports} in this way"));
     }
     let cases = counted(report.cases.len(), "case");

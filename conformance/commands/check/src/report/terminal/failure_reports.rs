@@ -52,7 +52,6 @@ impl Detail {
     }
 }
 
-/// The failure reports of a report.
 pub(in crate::report) struct FailureReports {
     /// The cases with a wrong result, the most important first.
     pub failures: Vec<FailureReport>,
@@ -214,13 +213,13 @@ fn add_violated_rule(failure_report: &mut FailureReport, case: &CaseReport, find
     failure_report.fact("case", &case.title);
 }
 
-/// The titles of the findings in other steps than `told`, the finding that the failure report describes under `title`.
-fn titles_of_other_steps(findings: &[&Finding], told: &Finding, title: &str) -> Vec<String> {
+/// The titles of the findings in other steps than `leading`, which the failure report describes under `title`.
+fn titles_of_other_steps(findings: &[&Finding], leading: &Finding, title: &str) -> Vec<String> {
     let mut titles = BTreeSet::new();
     for finding in findings {
         // A finding without a tier is a check that could not be made.
         let is_judged = finding.tier().is_some() && finding.kind != Kind::NotReturned;
-        if is_judged && finding.step != told.step {
+        if is_judged && finding.step != leading.step {
             titles.insert(failure_report::title(finding));
         }
     }

@@ -115,7 +115,7 @@ fn write_second_runs(lines: &mut Lines, report: &Report) {
     }
 }
 
-/// Writes what a gate lets pass: known wrong data, and the verdicts that do not count.
+/// Writes what a run with expectations lets pass: known wrong data, and failures on weak evidence.
 fn write_tolerated(lines: &mut Lines, report: &Report, paths: Option<&PathsRow>) {
     let cells = paths.into_iter().flat_map(|it| &it.cells);
     let wrong = cells.filter(|cell| cell.has_wrong_data());

@@ -30,19 +30,18 @@ pub struct Build<'a> {
     args: CheckArgs,
     corpus: &'a Corpus,
     pub setup: TargetSetup,
-    /// What the first run has learnt, such as which responses no wait changes. That spares a suspect's turns those
-    /// waits.
+    /// What the first run has learnt, such as which responses never change, so that turns do not wait for them.
     learnt: Arc<Shared>,
-    /// What it has lost in any run.
+    /// The data that this build has lost in any run.
     pub losses: LossRecord,
     /// Processes that have run nothing yet.
     spares: RefCell<Vec<Arc<Instance>>>,
-    /// A start takes seconds of CPU, and has a time limit.
+    /// Limits concurrent starts, because a start takes seconds of CPU and has a time limit.
     starts: Semaphore,
-    /// Whether a process for a repetition has not started.
+    /// Whether a process for a repetition has failed to start.
     pub has_failed_start: Cell<bool>,
     pub is_interrupted: Cell<bool>,
-    /// Whether cases leave out the further attempts that only say whose fault wrong items are.
+    /// Whether cases skip the extra attempts that only decide if the source table or the recovery path is at fault.
     pub spares_blame: Cell<bool>,
 }
 
@@ -89,7 +88,7 @@ impl<'a> Build<'a> {
         let Some(launcher) = self.launcher().filter(|_| jobs > 1) else {
             return if has_clock { 1 } else { jobs };
         };
-        // A turn reports a build that does not start.
+        // A failed start is reported later, by the turn that needs the process.
         let Ok(first) = Box::pin(launcher.start()).await else {
             return 1;
         };
@@ -115,7 +114,7 @@ impl<'a> Build<'a> {
         }
         let mut options = args.separate_options(self.corpus, setup, &self.losses)?;
         let shared = Arc::into_inner(options.shared).unwrap_or_default();
-        // The programs run in several batches, each of which would otherwise begin to count anew.
+        // The programs run in several batches, which must share the counter that numbers their resources.
         options.shared = Arc::new(shared.with_prefix(&options.prefix));
         let search = args.search(setup);
         let open_paths = |runs: &[CaseResult]| {
@@ -134,7 +133,7 @@ impl<'a> Build<'a> {
         self.run(&self.args, setup, cases, None, shows_progress).await
     }
 
-    /// Runs the cases of a turn. `is_short` says that they do not repay the start of a second process.
+    /// Runs the cases of a turn. `is_short`: the cases are too quick to be worth starting a second process.
     pub async fn turn(&self, cases: &[&Case], is_short: bool) -> Result<Vec<CaseResult>, CommandError> {
         let (renewed, mut args) = (self.renewed().await?, self.args.clone());
         if is_short && self.setup.description.movable_clock {
@@ -144,8 +143,8 @@ impl<'a> Build<'a> {
         self.run(&args, setup, cases, Some(&self.learnt), false).await
     }
 
-    /// A new process of a started build, because some defects last as long as one, such as those that depend on a
-    /// hash's seed.
+    /// A fresh process, or `None` if Lookback does not start this build. Some defects last exactly as long as one
+    /// process, such as those that depend on a hash seed.
     async fn renewed(&self) -> Result<Option<TargetSetup>, CommandError> {
         let Some(launcher) = self.launcher() else {
             return Ok(None);
@@ -189,7 +188,7 @@ impl<'a> Build<'a> {
         let steering = Steering {
             progress: Progress::of(shows_progress, cases.len(), &options).into(),
             generation,
-            // Any other second run would hide from the comparison what strikes by chance.
+            // Any other rerun would hide intermittent failures from the comparison.
             reruns: RerunPolicy { doubts_clock: true, isolates_crashes: true, ..RerunPolicy::default() },
             sparing: Sparing::default(),
         };

@@ -1,4 +1,4 @@
-//! Runs the same cases on both builds, side by side: the first runs, and the repetitions that the engine asks for.
+//! Runs the same cases on the baseline and the changed build at once: the first runs, then the repetitions (*turns*).
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,7 +28,7 @@ pub struct Builds<'a> {
     pub baseline: Build<'a>,
     pub change: Build<'a>,
     pub cases: Vec<&'a Case>,
-    /// What each case has taken in the first run of the change.
+    /// The duration of each case in the first run of the changed build.
     pub took_s: BTreeMap<String, f64>,
     pub turns_max: OnceCell<usize>,
     pub signals: RefCell<Signals>,
@@ -119,7 +119,8 @@ impl Builds<'_> {
         Ok(())
     }
 
-    /// Finds out whose fault wrong bulk data is, which takes another run, only where the builds differ.
+    /// Decides whether the source table or the recovery path is at fault for wrong bulk data. That takes another run,
+    /// so it is done only for cases in which the builds differ.
     pub async fn complete_blame(&self, [baseline, change]: &mut BothResults) -> Result<(), CommandError> {
         let spare = |spares| [&self.baseline, &self.change].map(|it| it.spares_blame.set(spares));
         spare(false);
@@ -136,8 +137,8 @@ impl Builds<'_> {
         Ok(())
     }
 
-    /// Runs a case with bulk data again on both builds, if they differ and a result lacks its controls. `None` if the
-    /// first results stay.
+    /// Runs a case with bulk data again on both builds, if they differ and a result lacks its source scans. `None` if
+    /// the first results stay.
     async fn results_with_blame(
         &self,
         before: &CaseResult,
@@ -162,7 +163,7 @@ impl Builds<'_> {
         let [Some(of_baseline), Some(of_change)] = results else {
             return Ok(None);
         };
-        // A defect that comes and goes stays a suspect. The blame alone may end a difference too.
+        // If the second run shows something else, the defect may be intermittent, so the first results stay.
         let has_recurred = is_repetition(before, &of_baseline) && is_repetition(now, &of_change);
         if !has_recurred && differing_checks([&of_baseline, &of_change]) != differing {
             return Ok(None);
@@ -170,7 +171,7 @@ impl Builds<'_> {
         Ok(Some([of_baseline, of_change]))
     }
 
-    /// Rejects a baseline that cannot create a table, beside which every change would pass.
+    /// Rejects a baseline that cannot create a table, because every change would pass a comparison with it.
     pub async fn require_tables(&self, of_baseline: &[CaseResult]) -> Result<(), CommandError> {
         let has_table = of_baseline.iter().any(|it| it.check_log.has_created_table());
         let Some(probe) = table_probe().filter(|_| !has_table) else {
