@@ -1,4 +1,7 @@
-//! The steps before and after the cases in one invocation of `lookback check --resume FILE`.
+//! What one invocation of `lookback check --resume FILE` does before and after it runs its cases.
+//!
+//! On a real clock, a case may have to wait for days, for example until a backup expires. Such a case is *suspended*:
+//! its state is saved in FILE, and a later invocation of the same command continues it.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -120,7 +123,8 @@ async fn cases_with_lost_tables(
             }
         }
     }
-    // Any other service has got the same access key as before, and a table that is left proves the account too.
+    // Tables may only seem lost because the user has switched accounts. That is ruled out on a service other than AWS,
+    // which gets the same access key as before, and if any suspended case still has all its tables.
     let is_account_proved = !state.about.is_on_aws() || lost.len() < cases_with_tables;
     let Some((id, ExistingTable { arn, .. })) = lost.first().filter(|_| !is_account_proved) else {
         return Ok(lost);

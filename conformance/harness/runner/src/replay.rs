@@ -1,7 +1,8 @@
 //! Checks cases offline, against the responses that an earlier run recorded with `--record`.
 //!
-//! Today's case judges the responses if it sends the recorded requests, so that a corrected expectation applies to
-//! them. Otherwise the case that the recording carries does.
+//! A recording also contains the cases as they were when it was made. If the current version of a case still sends the
+//! recorded requests, that version checks the responses, so that a corrected expectation applies to them. Otherwise the
+//! version in the recording is used.
 
 mod analysis;
 mod header;
@@ -27,7 +28,7 @@ use lookback_stored_files::recording::journalled_target::{JournalledTarget, Offl
 use lookback_stored_files::recording::migration::recorded_result;
 
 const NO_CASE: &str = "the case is not in the catalogue: give its --case-file or --corpus";
-/// A run records a case again after a loss only if it doubts its own clock.
+/// A run repeats a case that has lost data only if it suspects that its own jump of the clock was the cause.
 const RERUN: &str = "the recorded run has doubted its clock, and the loss did not recur";
 /// How much of a list of ids a note shows, in characters.
 const IDS_CHARS_MAX: usize = 300;
@@ -55,9 +56,9 @@ pub struct Replay {
     /// The number of cases without a verdict because the recording lacks some or all of their responses, or marks them
     /// as invalid.
     pub unrecorded: usize,
-    /// The cases of the recording that have judged in place of those that were given.
+    /// The cases from the recording that were used in place of their current versions.
     pub carried: Vec<Case>,
-    /// The ids of the cases that no case fits any more, and that keep the verdict of the release that recorded them.
+    /// The ids of the cases of which no version sends the recorded requests. They keep their recorded verdicts.
     pub not_replayed: BTreeSet<String>,
     /// One line for each verdict that differs from the recorded one.
     pub changed: Vec<String>,

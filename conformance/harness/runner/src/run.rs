@@ -1,13 +1,22 @@
-//! Runs cases against a target and returns verdicts.
+//! Runs cases against a target (the service under test) and returns verdicts.
 //!
 //! ```text
-//! schedule ── steps ──┬── observe          sends requests and reads source scans, into lookback_judge::journal
-//!                     ├── lookback_judge::judge     what differs from the case
-//!                     └── lookback_judge::blame     whose fault that is, by the tracker
+//! schedule ── steps ──┬── observe                 sends requests, and scans source tables
+//!                     ├── lookback_judge::judge   finds what differs from the case
+//!                     └── lookback_judge::blame   finds the operation that caused a wrong item
 //! ```
 //!
-//! The steps write a journal, from which the result follows. A step ends its case early by returning a `Stop`.
-//! Time-outs and broken connections never fail a case.
+//! These terms recur in all submodules:
+//!
+//! - A *program* is the parsed form of a case, whether it comes from a file or was generated.
+//! - The steps append all that happens to a *journal*, from which the result is computed. A step ends its case early by
+//!   returning a `Stop`. Time-outs and broken connections never fail a case.
+//! - A *recovery path* is a way to get items back: a backup, a point-in-time restore, an export or an import. A *live
+//!   table* was made by CreateTable, and a *copy* by a restore or an import.
+//! - *Blame* decides whether a wrong item is the fault of a recovery path, or was already wrong in the live table.
+//! - A *job* is work that continues after the response to its request, such as a restore.
+//! - A *movable clock* is a clock of the service that Lookback can advance, so that waits take no real time.
+//! - A *baseline* is another build of the service, with which the build under test is compared.
 
 pub mod answer;
 pub(crate) mod observe;
@@ -73,7 +82,7 @@ pub struct Options {
     pub policy: Policy,
     /// From this time on, cases stop at their next step with what they have found, as after an interruption.
     pub stops_at: Option<tokio::time::Instant>,
-    /// The positions of the steps that are left out.
+    /// The positions of the steps to skip, such as `steps/3`.
     pub omitted: Vec<String>,
 }
 
@@ -96,15 +105,17 @@ pub struct Shared {
     current_steps: Mutex<BTreeMap<String, (Instant, String)>>,
     /// The case that is being run a second time, alone.
     second_run: Mutex<Option<String>>,
+    /// The number of unexpected throttles.
     throttles: AtomicUsize,
     throttled_cases: Mutex<observe::throttling::ThrottledCases>,
+    /// For which kinds of response it has helped to wait in real time.
     graces: lookback_client::wait::grace::Graces,
     jobs: observe::stuck::JobHistory,
     expiry: steps::catch_up::ExpirySeen,
     /// The capabilities that the target is declared not to offer.
     lacks: UnsupportedCapabilities,
     recorder: Option<Arc<Recorder>>,
-    /// The log of the service, for work that never ends.
+    /// The service's incidents, to which the runner adds jobs that never end.
     pub incidents: lookback_reporting::incidents::IncidentLog,
     /// The record of what the service has lost. Each attempt at a case appends to it.
     pub losses: lookback_reporting::losses::LossRecord,
@@ -120,13 +131,13 @@ impl Shared {
         Self { lacks, ..Self::default() }
     }
 
-    /// Gives later polls their extra time again. Those that have timed out so far had too little to show that nothing
-    /// ends.
+    /// Lets later polls have extra time again. Call it if the polls that have timed out so far were too short to show
+    /// that the service never finishes its work.
     pub fn forget_stuck_polls(&self) {
         self.stuck_polls.store(0, Ordering::Relaxed);
     }
 
-    /// Has the runs of cases recorded.
+    /// Records the runs of cases with `recorder`, for a later replay.
     #[must_use]
     pub fn with_recorder(self, recorder: Option<Arc<Recorder>>) -> Self {
         Self { recorder, ..self }

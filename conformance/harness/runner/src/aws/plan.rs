@@ -32,7 +32,7 @@ pub fn metered_model(estimate: &Estimate) -> Arc<dyn Target> {
 }
 
 /// Estimates the cost of running batches of cases to their end on a service that lacks the `unsupported` capabilities.
-/// The batches follow each other, and `jobs` cases of one run at a time.
+/// The batches follow each other, and `jobs` cases of a batch run at a time.
 ///
 /// # Errors
 /// The model did not respond to a request.

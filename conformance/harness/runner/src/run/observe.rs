@@ -8,8 +8,8 @@
 //! | send requests | [`send`], [`reads`], [`poll`], [`meanwhile`], [`faults`] |
 //! | allow for what a correct service may do | [`propagation`], [`real_time`], [`overtime`], [`filling`], [`transient`], [`throttling`], [`short_page`] |
 //! | find defects that no step expects | [`relations`], [`refusals`], [`passed_over`], [`stuck`] |
-//! | gather the evidence for blame and for the failure report | [`source_scan`], [`twins`], [`scratch_model`], [`assembled`], [`printed`] |
-//! | get past what the service does not offer | [`detour`], [`unoffered`], [`lacks`], [`omitted_indexes`] |
+//! | explain a failure | [`source_scan`], [`twins`], [`scratch_model`], [`assembled`], [`printed`] |
+//! | work around missing features | [`detour`], [`unoffered`], [`lacks`], [`omitted_indexes`] |
 //! | learn the service's account and time | [`identity`], [`service_clock`] |
 
 pub(super) mod assembled;

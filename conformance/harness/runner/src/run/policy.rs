@@ -1,20 +1,21 @@
-//! What the runner does where its callers want different things.
+//! Switches for the behaviour that differs between the commands and profiles that use the runner.
 
-/// A step asks these, and never which command or profile it runs in.
+/// Steps consult these switches, and never ask which command or profile they run in.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Policy {
-    /// No request depends on an earlier verdict, so that two builds get the same work. Otherwise a run leaves out what
-    /// could only repeat a finding, and files of expectations rely on that.
+    /// Makes every check even after a finding, so that two builds under comparison get the same requests. Otherwise a
+    /// run skips checks that could only repeat a finding, and expectation files rely on that.
     pub makes_every_check: bool,
     /// No step waits for a real timer to delete expired items.
     pub skips_real_timers: bool,
-    /// Wrong items that have nothing in common get a second attempt, which shows whether they are the same again.
+    /// If the wrong items of a fixed scenario have no common cause, a second attempt shows whether the same items
+    /// recur.
     pub repeats_unexplained_loss: bool,
-    /// No further attempt is made that could only say whose fault wrong items are.
+    /// Skips a further attempt whose only purpose is to find out which operation caused wrong items.
     pub spares_blame: bool,
     /// Every field of a recovery is [compared](lookback_differential_fields::fields) with the reference model's, in the
     /// programs that allow it.
     pub compares_fields: bool,
-    /// The check log of a program that comes to its end has its variables.
+    /// If a program runs to its end, its check log includes the final values of its variables.
     pub keeps_variables: bool,
 }

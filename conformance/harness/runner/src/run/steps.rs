@@ -1,5 +1,5 @@
-//! The steps of a case, one file for each kind. Each observes, hands what it saw to [`lookback_judge::judge`], and has
-//! wrong items blamed.
+//! The steps of a case, one file for each kind. A step sends its requests, compares the results with its expectation by
+//! [`lookback_judge::judge`], and finds out which operation caused any wrong items.
 //!
 //! [`prepare`] comes before the first step and [`teardown`] after the last. [`step`] runs them in order, [`mismatch`]
 //! decides whether a case goes on after a finding, and [`suspend`] saves one that waits for days. [`notes`] fills the

@@ -1,4 +1,7 @@
-//! Steps also judge documents that Lookback has put together. A report never shows one as a response of the service.
+//! Marks JSON documents that Lookback has assembled itself, from several pages or from files in S3.
+//!
+//! Steps check such a document like a response, so it has the same type. The mark keeps a failure report from
+//! presenting it as something that the service has returned.
 
 use lookback_client::shortened;
 
@@ -29,14 +32,14 @@ impl Assembled {
         document
     }
 
-    /// `None` for a response.
+    /// What `answer` was assembled from; `None` for a real response.
     pub fn of(answer: &Answer) -> Option<Self> {
         let mark = answer.header(MARK)?;
         [Self::Files, Self::Pages].into_iter().find(|it| it.words() == mark)
     }
 }
 
-/// A response, or a document with its origin, for a report.
+/// Formats a response for a report. An assembled document is labelled with its origin.
 pub fn shown(answer: &Answer) -> String {
     let Some(origin) = Assembled::of(answer) else {
         return answer.shown();

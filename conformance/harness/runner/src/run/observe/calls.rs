@@ -1,4 +1,4 @@
-//! What one request of a running case leaves behind for the next one.
+//! The state that a running case keeps from one request to the next.
 
 use std::sync::Arc;
 
@@ -20,9 +20,9 @@ pub type Exchange = (Request, Option<Answer>);
 #[derive(Default)]
 pub struct Calls {
     pub last_exchange: Option<Exchange>,
-    /// The last request, if its response said that the service is at work, and since when it has had such responses.
+    /// The last request, if its response showed work in progress, and since when it has got such responses.
     pub awaited: Option<(Arc<Request>, Instant)>,
-    /// When a fault has last closed a connection, and at which step.
+    /// When an injected fault last closed a connection, and at which step.
     pub last_cut: Option<(std::time::Instant, StepId)>,
     /// The fault that the next request of the current step gets.
     pub fault: Option<Fault>,
@@ -48,7 +48,7 @@ impl Calls {
         self.last_request().zip(self.last_answer())
     }
 
-    /// Since when the case has repeated this request to see the end of some work.
+    /// Since when the case has been polling with this request for work in progress; the present if it has not.
     pub fn awaited_since(&self, request: &Request) -> Instant {
         match &self.awaited {
             Some((last, since)) if last.operation == request.operation && last.body == request.body => *since,

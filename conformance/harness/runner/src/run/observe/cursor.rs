@@ -1,4 +1,4 @@
-//! The step that a case is at.
+//! The position of a running case: which step it is executing.
 
 use std::fmt;
 
@@ -7,7 +7,7 @@ use lookback_findings::finding::{StepId, StepKind};
 
 use crate::run::steps::suspend::ResumePoint;
 
-/// It prints as the name of the step, such as `steps/2 CreateBackup`.
+/// The current step. Displays as the name of that step, such as `steps/2 CreateBackup`.
 #[derive(Default)]
 pub struct Cursor {
     /// The parts of [`StepId::position`].
@@ -32,7 +32,7 @@ impl Cursor {
         }
     }
 
-    /// The top-level step, unless the case is being prepared.
+    /// The index of the top-level step; `None` while the case is being prepared.
     pub fn index(&self) -> Option<usize> {
         self.path.first().copied()
     }

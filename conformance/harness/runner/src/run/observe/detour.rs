@@ -1,7 +1,10 @@
-//! Gets past a way of writing or reading that the service rejects, so that its recovery paths are judged all the same.
+//! Works around a write or a read that the service gets wrong, so that the case can still test its backup, restore or
+//! export. Such a workaround is a *detour*.
 //!
-//! The rejection is reported once. The case then reaches the same state with PutItem and DeleteItem, reads by Scan, or
-//! waits.
+//! For example, a case fills a table with TransactWriteItems and then backs it up, but the service rejects the valid
+//! transaction. The runner reports that once, computes the effect of the transaction on the reference model, and writes
+//! the resulting items with PutItem and DeleteItem. Other detours replace a rejected GetItem by a Scan, drop a rejected
+//! `ConsistentRead`, or wait for a busy table.
 
 use std::collections::BTreeSet;
 
@@ -29,7 +32,7 @@ use super::unoffered::past_unoffered;
 use crate::run::Answer;
 use crate::run::observe::reads::{delete_item, get_item, put_item};
 
-/// The errors of a write that has no effect because of what it says, and not because of its table's status.
+/// The errors that reject a write because of its content, and not because of its table's status.
 const ERRORS_OF_THE_WRITE: [&str; 4] = [
     "ConditionalCheckFailedException",
     "TransactionCanceledException",
@@ -37,7 +40,7 @@ const ERRORS_OF_THE_WRITE: [&str; 4] = [
     "ValidationException",
 ];
 
-/// How long a request waits for a table that calls itself busy, in seconds.
+/// How long a request waits for a busy table (ResourceInUseException), in seconds.
 const BUSY_S_MAX: f64 = 60.0;
 
 /// The detours that a case has taken.
@@ -45,21 +48,21 @@ const BUSY_S_MAX: f64 = 60.0;
 pub struct Detours {
     /// The operations and errors that have been reported.
     reported: BTreeSet<(Operation, Option<String>)>,
-    /// Why a write that the case lists was not sent.
+    /// Why the service does not support a write of the case, which a detour has replaced.
     pub unsupported: Option<Reason>,
-    /// Why a call was [left out](super::unoffered) that later steps may rely on.
+    /// The reason for [skipping](super::unoffered) a call that later steps may rely on.
     pub relied_on: Option<Reason>,
-    /// Whether the service has refused to store an item of a random program, so that it may rightly reject an update of
-    /// that.
+    /// Whether the service has refused to store an item even by a detour. It may then be right to reject an update of
+    /// that item, so such a rejection is not reported.
     lacks_item: bool,
     /// Whether the service has rejected a consistent Scan or Query, and accepted it without that field.
     omits_consistent_read: bool,
     has_met_busy_table: bool,
-    /// Whether a request has waited in vain for a table that calls itself busy.
+    /// Whether a wait for a busy table has timed out. Later requests then do not wait.
     stays_busy: bool,
 }
 
-/// Lets a case go on after a step that prepares a recovery has ended with `stop`, if it can.
+/// Tries to work around a `step` that has ended with `stop`. Returns `Ok` if the case can continue.
 pub async fn past_write(session: &mut Session<'_>, step: &Action, stop: Stop) -> Result<(), Stop> {
     match past_write_of_items(session, step, stop).await {
         Err(stop) => Box::pin(past_unoffered(session, step, stop)).await,
@@ -90,14 +93,14 @@ async fn past_write_of_items(session: &mut Session<'_>, step: &Action, stop: Sto
         Stop::Unsupported(why)
             if (session.env.program.kind.is_data_case() || session.env.program.takes_detours) && !call.observe =>
         {
-            if has_effect && write_plainly(session, call).await?.is_none() {
+            if has_effect && write_item_by_item(session, call).await?.is_none() {
                 return Err(Stop::Unsupported(why));
             }
             session.calls.detours.unsupported.get_or_insert(why);
         }
         // A service may leave the same writes of a batch unprocessed each time.
         Stop::StateNotReached(_) | Stop::StatusMissed(_)
-            if session.env.program.takes_detours && write_plainly(session, call).await?.is_some() => {}
+            if session.env.program.takes_detours && write_item_by_item(session, call).await?.is_some() => {}
         Stop::Fail(findings) if findings.0.iter().any(is_defect) => {
             note_misanswered(session);
             let error = findings.error().and_then(|it| it.error.clone());
@@ -107,7 +110,7 @@ async fn past_write_of_items(session: &mut Session<'_>, step: &Action, stop: Sto
             if !may_follow && reported.insert((call.call, error)) {
                 session.record_mismatch(findings);
             }
-            if has_effect && write_plainly(session, call).await? == Some(false) {
+            if has_effect && write_item_by_item(session, call).await? == Some(false) {
                 session.calls.detours.lacks_item = session.env.program.takes_detours;
             }
         }
@@ -116,7 +119,8 @@ async fn past_write_of_items(session: &mut Session<'_>, step: &Action, stop: Sto
     Ok(())
 }
 
-/// Beside a baseline, a valid write that both builds reject must not hide the rest of a case about the live table.
+/// The detour for a case without a recovery path, taken only if the policy is to make every check. When two builds are
+/// compared, a valid write that both reject must not hide the rest of the case.
 async fn past_rejected_write(session: &mut Session<'_>, call: &CallStep, stop: Stop) -> Result<(), Stop> {
     let findings = match &stop {
         Stop::Fail(findings) if session.env.policy().makes_every_check => findings,
@@ -124,7 +128,7 @@ async fn past_rejected_write(session: &mut Session<'_>, call: &CallStep, stop: S
     };
     let is_rejected = |it: &Finding| it.is_wrong_rejection() && is_defect_of_the_write(it, true);
     let exchange = session.calls.last_exchange.clone();
-    if findings.0.iter().any(is_rejected) && matches!(write_plainly(session, call).await, Ok(Some(true))) {
+    if findings.0.iter().any(is_rejected) && matches!(write_item_by_item(session, call).await, Ok(Some(true))) {
         session.record_mismatch(findings.clone());
         return Ok(());
     }
@@ -132,8 +136,8 @@ async fn past_rejected_write(session: &mut Session<'_>, call: &CallStep, stop: S
     Err(stop)
 }
 
-/// A service knows some of PartiQL's grammar, so one rejected statement must not hide the others. Its effect is not
-/// known without a parser, so the case goes on with its next statement.
+/// A service may implement only part of PartiQL, so one rejected statement must not hide the others. The runner has no
+/// parser to compute the statement's effect, so it skips the reads that follow, and continues with the next statement.
 fn past_rejected_statement(session: &mut Session<'_>, stop: Stop) -> Result<(), Stop> {
     let (Stop::Fail(findings), &[index]) = (&stop, session.at.path.as_slice()) else {
         return Err(stop);
@@ -169,9 +173,9 @@ pub fn note_misanswered(session: &mut Session<'_>) {
     }
 }
 
-/// Gives the items of a write the values that the model gives them.
-/// Returns whether the service has accepted all those values, or `None` if they are not known.
-async fn write_plainly(session: &mut Session<'_>, call: &CallStep) -> Result<Option<bool>, Stop> {
+/// Replaces a write by PutItem and DeleteItem calls with the same effect, which the reference model computes. Returns
+/// whether the service has accepted all these calls, or `None` if the effect is unknown.
+async fn write_item_by_item(session: &mut Session<'_>, call: &CallStep) -> Result<Option<bool>, Stop> {
     let mut input = session.value(&call.input).await?;
     let answer = session.calls.last_answer();
     let mut errors = answer.map(statement_errors).unwrap_or_default().into_iter();
@@ -237,8 +241,8 @@ pub async fn waits_for_busy_table(
     Ok(true)
 }
 
-/// A failure report calls GetItem only to learn whether an item is there. If that is rejected, a Scan supplies the
-/// response.
+/// A fixed scenario (a case `data-*/story-*`) calls GetItem only to learn whether an item is there. If the service
+/// rejects the call as invalid, this builds the response from a Scan.
 pub async fn past_rejected_lookup(
     session: &mut Session<'_>,
     request: &Request,
@@ -263,7 +267,8 @@ pub async fn past_rejected_lookup(
     Ok(Answer::new(RawAnswer { status: 200, body: body.to_string().into_bytes(), ..answer.raw }))
 }
 
-/// Sends one page's request of a Scan or a Query.
+/// Requests one page of a Scan or a Query. In a case with a recovery path, the request is repeated without
+/// `ConsistentRead` if the service rejects it as invalid or unsupported.
 pub async fn send_read(session: &mut Session<'_>, operation: Operation, input: &Value) -> Result<Answer, Stop> {
     let mut plain = input.clone();
     let is_consistent = plain.unset("ConsistentRead").is_some();
@@ -295,8 +300,9 @@ pub async fn send_read(session: &mut Session<'_>, operation: Operation, input: &
     Ok(second)
 }
 
-/// Whether a write was rejected or accepted by mistake, or was left partly undone. A service that does not take a
-/// table's ARN does not find the table.
+/// Whether a write was rejected or accepted by mistake, or was left partly undone. A `Resource...` error counts only if
+/// the request names its table by ARN (`names_arn`), because a service that does not support ARNs reports the table as
+/// missing.
 fn is_defect_of_the_write(finding: &Finding, names_arn: bool) -> bool {
     let error = finding.got.reply().and_then(|it| it.error.as_deref());
     match &finding.wanted {

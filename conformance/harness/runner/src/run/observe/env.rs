@@ -1,4 +1,4 @@
-//! What a case runs in and cannot change: its target with the clock, and the options of the run.
+//! The fixed environment of a running case: the service under test, its clock, and the options of the run.
 
 use std::time::Duration;
 
@@ -28,16 +28,16 @@ const INTERRUPT_CHECK_S: f64 = 0.5;
 
 #[derive(Clone, Copy)]
 pub struct Env<'a> {
-    /// In a recorded run, this notes its calls in the journal.
+    /// The service under test. With `--record`, a wrapper that logs each call in the journal.
     pub target: &'a dyn Target,
-    /// The same target without that, for a session, which notes its own.
+    /// The same service without that wrapper, for calls that the session logs itself or that are not to be logged.
     pub service: &'a dyn Target,
     pub program: &'a Program,
     pub options: &'a Options,
     /// The case's permission to run, which limits the number of concurrent cases.
     pub slot: &'a Slot,
     pub journal: &'a JournalWriter,
-    /// The service, if Lookback has started it.
+    /// The process of the service, if Lookback has started it.
     pub instance: Option<&'a Instance>,
 }
 
@@ -109,8 +109,8 @@ impl<'a> Env<'a> {
         Ok(())
     }
 
-    /// Whether the target's clock is movable, and it may still need real time. A model in this process does nothing
-    /// between calls.
+    /// Whether the target has a movable clock, but may still work in threads or on real timers. The in-process model
+    /// never does, because it is idle between calls.
     pub fn may_need_real_time(&self) -> bool {
         self.has_movable_clock() && self.target.describe().url.is_some()
     }

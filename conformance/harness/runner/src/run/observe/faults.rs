@@ -1,8 +1,8 @@
 //! Injects the [fault](lookback_case_format::case::fault) of a step, and then does what a client would do until the
 //! call has taken effect.
 //!
-//! The step gets one response, as if nothing had happened. So its expectations, the tracker and all later steps hold
-//! as they are.
+//! For example, the connection is closed before the response to CreateBackup arrives, and the request is sent again.
+//! The step sees only one response, as if there had been no fault, so a case needs no special expectations for faults.
 //!
 //! | module | fault |
 //! | --- | --- |
@@ -35,10 +35,10 @@ pub fn deliver<'s>(
     fault: Fault,
     request: &'s Request,
 ) -> BoxFuture<'s, Result<Answer, Stop>> {
-    Box::pin(deliver_aside(session, fault, request))
+    Box::pin(deliver_with_fault(session, fault, request))
 }
 
-async fn deliver_aside(session: &mut Session<'_>, fault: Fault, request: &Request) -> Result<Answer, Stop> {
+async fn deliver_with_fault(session: &mut Session<'_>, fault: Fault, request: &Request) -> Result<Answer, Stop> {
     let was = session.step_aside(Caller::Own);
     let answer = match fault.shutdown() {
         Some(shutdown) => job::interrupt(session, shutdown, request).await,
@@ -52,14 +52,16 @@ async fn deliver_aside(session: &mut Session<'_>, fault: Fault, request: &Reques
     let answer = answer?;
     session.calls.fault = (!answer.is_ok()).then_some(fault);
     session.calls.last_exchange = Some((request.clone(), Some(answer.clone())));
-    // Whatever a relation expects of a first response need not hold of this one, so for them the call has had none.
+    // The relations (rules that all responses must satisfy) assume a first response, which this may not be. So they are
+    // told that the call got HTTP 500, which leaves its outcome open.
     if answer.is_ok() {
         session.observers.relations.judge(request, &empty_answer(500));
     }
     Ok(answer)
 }
 
-/// Keeps what the tables have shown so far from counting as evidence of what they hold after a restart.
+/// Tells the table tracker that any table may have other items after a restart, so that earlier scans prove nothing
+/// about what it holds afterwards.
 pub async fn end_states_at_restart(session: &mut Session<'_>) -> Result<(), Stop> {
     let states = session.tracker().map(TableTracker::states_ended_by_restart);
     end_states(session, states.unwrap_or_default(), true).await

@@ -1,5 +1,5 @@
-//! Gives a global index the time that it says it needs. A service may fill one long after its table is ACTIVE (record
-//! 2.28).
+//! Makes a poll wait while the global index that it reads is being backfilled. DynamoDB may fill an index long after
+//! its table is ACTIVE (record 2.28).
 //!
 //! Meanwhile a read of that index may be rejected, or lack entries without saying why. So a poll of an index first asks
 //! DescribeTable, and its own time limit only begins once the index is filled.
@@ -26,7 +26,7 @@ pub(super) fn read_index(request: &Request) -> Option<String> {
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Progress {
     Filling,
-    /// It does not say that it is at work.
+    /// DescribeTable does not say that the index is being filled.
     Filled,
     NeverFilled,
     /// The run's time is used up, which proves nothing.
@@ -82,7 +82,8 @@ impl Filling {
     }
 }
 
-/// The DescribeTable for the last request and its response, if that says that the index which was read is CREATING.
+/// If the last request has read an index that is CREATING or backfilling: the DescribeTable request that shows this,
+/// and its response.
 async fn description_while_filling(session: &Session<'_>) -> Option<(Request, Answer)> {
     let read = session.calls.last_request()?;
     let name = read_index(read)?;

@@ -1,8 +1,9 @@
-//! Other clients, which send the next writes of a case while a call waits for its response: one after the other, or all
-//! at once.
+//! Sends the next writes of a case from other clients while a call is still waiting for its response.
 //!
-//! The writes stay steps of their own. Each is judged by the response that it has got ahead of its turn, or is sent
-//! then if it has none. So a service that answers at once sees the same requests, one after the other.
+//! For example, step 3 is CreateBackup, and steps 4 and 5 are writes that the case marks as overlapping with it. The
+//! writes are sent ahead, one after the other or all at once, while CreateBackup is in flight. When the case reaches
+//! step 4, that step checks the stored response. A write that was not sent ahead, because CreateBackup returned first,
+//! is sent at its own step, so the service gets the same requests either way.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -15,16 +16,17 @@ use lookback_client::{RawAnswer, Request, Unreachable};
 use super::cursor::Cursor;
 use super::env::Env;
 
-/// The pause before the first write. Each further one is twice as long, so a few writes meet a window of any length.
+/// The pause before the first write. Each further pause is twice as long, so that a few writes cover both short and
+/// long calls.
 const FIRST_PAUSE: Duration = Duration::from_micros(500);
 
 #[derive(Default)]
 pub struct Meanwhile {
     /// The writes that go with the next request of the case.
     planned: Vec<Request>,
-    /// Whether each has a client of its own.
+    /// Whether the writes are sent concurrently, instead of one after the other.
     at_once: bool,
-    /// Those that were sent ahead, each with its response.
+    /// The writes that were sent ahead, each with its response.
     sent: VecDeque<(Request, Result<RawAnswer, Unreachable>)>,
     /// The positions of the steps whose writes may have been sent ahead.
     positions: std::ops::Range<usize>,
@@ -54,7 +56,7 @@ impl Meanwhile {
         // A restart before the call would break the connection of a write.
         let is_restarted = env.instance.is_some_and(|it| it.is_persistent());
         let is_lacking = |it| env.options.shared.lacks.reason_not_to_send(it).is_some();
-        // The writes would go with whatever is sent in place of a first request that the service lacks.
+        // If the first request is declared unsupported, the writes would overlap with whatever is sent in its place.
         let first = steps.first().and_then(Action::request).filter(|_| !writes.is_empty());
         let first = first.map(|(operation, input)| Request::of(operation, input));
         let lacks_one = writes.iter().chain(&first).any(is_lacking);
@@ -73,14 +75,14 @@ impl Meanwhile {
         self.planned.len()
     }
 
-    /// Whether the table may already have later writes than that of the current step, so that a reading would mislead.
+    /// Whether the writes of later steps may already have been sent, so that a scan of the table would mislead.
     pub(super) fn may_be_ahead(&self, at: &Cursor) -> bool {
         let position = at.path.first();
         position.is_some_and(|it| self.positions.contains(it))
     }
 
-    /// Whether the case has ended before the turn of writes that may have been sent ahead, of which the tracker
-    /// knows nothing.
+    /// Whether the case has ended before the steps of writes that may have been sent ahead. The table tracker does not
+    /// know about such writes.
     pub fn has_ended_amid_writes(&self, at: &Cursor) -> bool {
         let position = at.path.first();
         position.is_some_and(|it| self.positions.contains(&(it + 1)))
@@ -104,7 +106,7 @@ impl Meanwhile {
         let send = |write: Request| async {
             let answer = env.service.call(&write).await;
 
-            // The turn of a write that has not reached the service sends it again.
+            // A write that has not reached the service is sent again at its own step.
             (!matches!(answer, Err(Unreachable::Refused(_)))).then_some((write, answer))
         };
         let others = async {

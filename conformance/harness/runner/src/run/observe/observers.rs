@@ -1,4 +1,4 @@
-//! What watches a running case, apart from the expectations of its steps.
+//! The parts of a session that watch all calls of a case, independently of what its steps expect.
 
 use lookback_differential_fields::fields::Shadow;
 use lookback_findings::finding::StepId;
@@ -13,7 +13,8 @@ use crate::run::schedule::attempt::AttemptPlan;
 
 /// Each of these follows the calls of a case, to find more than its steps do, or to explain what they find.
 pub struct Observers<'a> {
-    /// What follows from the evidence in the journal so far. Each request depends on it, so it is kept up to date.
+    /// The states that the case's tables have gone through, according to the journal so far; `None` if the case takes
+    /// no recovery path. It is updated with each new fact, because it decides what to scan before the next request.
     tracker: Option<TableTracker>,
     pub source_scans: SourceScans,
     pub relations: CitedRelations<'a>,

@@ -1,13 +1,16 @@
-//! Slow is not wrong: no clause says how long the work on a table, an index, a backup, an export or an import may take.
+//! Recognises responses that show work in progress, which earn a poll more time.
 //!
-//! A poll whose limit has passed therefore goes on while the service says that it is at work. That is its *overtime*.
+//! Slow is not wrong: no clause says how long the work on a table, an index, a backup, an export or an import may take.
+//! A poll whose limit has passed therefore continues while the service reports a status such as CREATING. That extra
+//! time is the poll's *overtime*.
 
 use lookback_client::Operation;
 use lookback_launch::unfinished::pending_status;
 
 use crate::run::Answer;
 
-/// A limit of this many seconds or more is an allowance. A case that sets a shorter one is about that time.
+/// Only a poll with a limit of at least this many seconds gets overtime. A case that sets a shorter limit tests that
+/// limit.
 pub(super) const ALLOWANCE_S_MIN: f64 = 60.0;
 
 /// The errors by which a service puts off a request until some work has ended.

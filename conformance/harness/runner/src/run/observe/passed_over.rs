@@ -1,16 +1,19 @@
-//! A step that waits passes over the responses before the one that it wants. They may show an earlier state, but not an
-//! impossible one.
+//! Checks the intermediate responses of a poll, which its step *passes over* while it waits for the expected response.
+//!
+//! For example, a step polls DescribeBackup until the backup is AVAILABLE. An earlier response may say CREATING, but
+//! must not have another ARN or lack the status. It may show an earlier state, but not an impossible one:
 //!
 //! | a response that was passed over | is impossible if |
 //! | --- | --- |
 //! | any | it calls a request invalid that succeeds later, and that no state of its table makes invalid |
 //! | a description | it lacks its status |
-//! | that of a backup or a job | it differs from the last response in one of the [`members`] that cannot change |
-//! | that of a table or of one of its settings | it differs from the last response in a member that no [state](states) of the table explains |
+//! | a backup's or job's description | it differs from the last response in one of the [`members`] that cannot change |
+//! | a description of a table or its settings | it differs from the last in a way that no [state](states) explains |
 //! | a listing | it has one of the [`entries`] that its request excludes, or that describes something wrongly |
 //!
-//! The response that ends a wait is judged only in what the step has waited for. So if the next request repeats it, it
-//! counts as passed over too. A step that fails has reported its last response, so only one that passes needs this.
+//! A step checks the final response of its poll only for what it has waited for. So if the next step begins with the
+//! same request, that final response counts as passed over too. Only steps that pass are checked here, because a step
+//! that fails has already reported its last response.
 
 mod entries;
 mod members;
@@ -45,7 +48,7 @@ const STATUSES: [(Operation, &str); 4] = [
 /// The reads of a table that are valid in all its states.
 const ALWAYS_VALID: [Operation; 2] = [DescribeTable, DescribeContinuousBackups];
 
-/// A description or a listing with its responses, without those that repeat the one before.
+/// A Describe or List request and its responses, without consecutive duplicates.
 struct Repetitions {
     request: Request,
     answers: Vec<Answer>,
@@ -55,9 +58,9 @@ struct Repetitions {
 #[derive(Default)]
 pub struct PassedOver {
     reads: Vec<Repetitions>,
-    /// The position of the last request among them, if it was such a read.
+    /// The index of the last request in `reads`, if it was such a read.
     last_position: Option<usize>,
-    /// All that the service has accepted since the program began or was resumed.
+    /// All changes that the service has accepted since the program began or was resumed.
     changes: Vec<Change>,
 }
 
@@ -149,7 +152,7 @@ fn finding_of_table(
     history: History<'_>,
 ) -> Option<Finding> {
     let comparison = Comparison::new(read.operation, shown, later, history);
-    // The replay has no copies, so it cannot describe them.
+    // The replay on the model neither restores nor imports, so it cannot describe a restored or imported table.
     if read.operation == DescribeTable && history.is_copy(table) {
         let has_one_state = history.is_unchanged(table);
         return has_one_state.then(|| comparison.of_copy())?;

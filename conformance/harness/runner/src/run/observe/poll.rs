@@ -5,9 +5,9 @@
 //! `poll_s_max` is the shorter of those two, a poll that can still reach a verdict is extended up to `wait_s_max`.
 //!
 //! On a movable clock the case's limit is virtual time, after which the poll continues in [real
-//! time](super::real_time). On either clock, a service that is still at work then gets [overtime](super::overtime), and
-//! after that its work may be [stuck](super::stuck). The time in which an index is [being filled](super::filling) does
-//! not count at all.
+//! time](super::real_time). On either clock, a service that still reports work in progress then gets extra time
+//! ([overtime](super::overtime)), and is finally examined for a [job that never ends](super::stuck). Time spent waiting
+//! for the [backfill of an index](super::filling) counts against no limit of the poll.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -172,7 +172,7 @@ impl Poll {
         }
     }
 
-    /// Marks the poll so that it has no overtime, because a record bounds its time.
+    /// Marks the poll so that it has no overtime, because the delay that it waits for has a known bound.
     pub fn without_overtime(self) -> Self {
         Self { is_strict: true, ..self }
     }
@@ -263,7 +263,8 @@ impl Poll {
         Ok(self.pause_in_overtime(session).await)
     }
 
-    /// Like [`Self::pause`], but a time-out that does not prove these `findings` ends the case.
+    /// Like [`Self::pause`], but returns `false` only if the time-out proves that `findings` are a failure. Any other
+    /// time-out suspends the case or ends it without a verdict.
     pub async fn retries(
         &mut self,
         session: &Session<'_>,
@@ -284,8 +285,8 @@ impl Poll {
         let work = last.and_then(|(request, answer)| work_in_progress(request.operation, answer));
         // On a real clock, the run's own limit may have ended the poll.
         let has_time = self.has_movable_clock || !self.is_limited_by_run();
-        let is_due = work.is_some() && self.can_fail && !self.is_strict && has_time;
-        if !journal.flag("has_overtime", is_due) {
+        let gets_overtime = work.is_some() && self.can_fail && !self.is_strict && has_time;
+        if !journal.flag("has_overtime", gets_overtime) {
             return false;
         }
         let real_s = match &self.real_time {
@@ -293,9 +294,9 @@ impl Poll {
             None if self.has_movable_clock => 0.0,
             None => self.elapsed_s(),
         };
-        // On a movable clock, real time that has ended before the case's limit was not worth more.
+        // On a movable clock, if polling in real time stopped before the case's limit, more real time would not help.
         let is_exhausted = self.has_movable_clock && real_s < self.within_s;
-        // Nor is it if earlier polls show that nothing ends here.
+        // Nor would it help if earlier polls show that this service never finishes its work.
         let stuck_count = session.env.shared().stuck_polls.load(Ordering::Relaxed);
         let left_s =
             if is_exhausted || stuck_count >= STUCK_POLLS_MAX { 0.0 } else { session.env.options.wait_s_max - real_s };
@@ -319,7 +320,8 @@ impl Poll {
             return false;
         }
         let is_slow = journal.flag("is_slow", examination == Examination::Slow);
-        // A step says that the work ends at all, and hours have passed on a movable clock.
+        // The time-out is a failure only on a movable clock, where hours have passed, and only in a step, which demands
+        // that the work ends. The preparation of a case makes no such demand.
         let is_unjudged = is_slow || !self.has_movable_clock || session.at.path.is_empty();
         self.unjudged = is_unjudged.then(|| {
             let why = format!(

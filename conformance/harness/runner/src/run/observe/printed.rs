@@ -1,6 +1,8 @@
-//! Gives a failing step what a started service has printed during it.
+//! Attaches to a failure what the service's process has printed during the failing step, such as a traceback. This
+//! works only for a service that Lookback has started.
 //!
-//! A step that reads the result of a job also gets what was printed since that job's request.
+//! A step that reads the result of a job, such as a restore, also gets the output since the request that started the
+//! job.
 
 use lookback_case_format::program::Action;
 use lookback_findings::finding::Findings;
@@ -14,12 +16,12 @@ pub const PRINTED_LINES_MAX: usize = 20;
 
 #[derive(Default)]
 pub struct ServiceOutput {
-    /// How much of it belongs to earlier steps.
+    /// How many bytes of the output belong to earlier steps.
     skipped_bytes: u64,
 }
 
 impl ServiceOutput {
-    /// What the service has printed so far belongs to no later step.
+    /// Excludes the output so far from later failures.
     pub fn skip(&mut self, env: Env<'_>) {
         self.skipped_bytes = env.instance.map_or(0, |it| it.output_bytes());
     }

@@ -1,7 +1,7 @@
 //! Continues a poll in real time once its virtual time is used up: a service may work in threads and on real timers.
 //!
-//! While a status is pending, the poll lasts up to `wait_s_max`. Any other response has a shorter time to change, its
-//! [grace](lookback_client::wait::grace).
+//! While the response shows a status such as CREATING, the poll lasts up to `wait_s_max`. Any other response gets only
+//! a few seconds to change: its [grace period](lookback_client::wait::grace).
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -21,10 +21,10 @@ pub struct RealTime {
     wait: Wait,
     within_s: f64,
     can_fail: bool,
-    /// How long the wait had lasted when a change was last to be expected.
+    /// When the grace period began, relative to the start of the wait: the last time that a change was expected.
     grace_from: Duration,
     shared: Arc<Shared>,
-    /// What the running grace is for. If the poll ends meanwhile, the grace has helped.
+    /// What the current grace period waits for. If the poll ends during it, `drop` records that waiting has helped.
     in_grace: Option<Awaited>,
 }
 
@@ -106,8 +106,8 @@ fn is_at_work(session: &Session<'_>) -> bool {
     }
 }
 
-/// Whether the poll may be waiting for the deletion of expired items. That is awaited on their table, which an index
-/// only follows.
+/// Whether the poll may be waiting for the deletion of expired items. Reads of an index do not count, because items
+/// expire in the table, and the index only follows it.
 fn awaits_expiry(session: &Session<'_>) -> bool {
     let request = session.calls.last_request();
     request.is_some_and(|it| it.operation.is_about_items() && read_index(it).is_none())

@@ -1,7 +1,7 @@
 //! Finds operations that a service serves for one table, and calls not implemented for another.
 //!
-//! Such a response is no refusal of a feature if another request with the same fields and the same settings has
-//! succeeded.
+//! "Not implemented" normally makes a case unsupported. But if another request with the same fields and settings has
+//! succeeded, the service does have the feature, and the refusal is a defect.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,7 +23,7 @@ const OPERATIONS: [Operation; 7] = [
     UpdateTimeToLive,
 ];
 
-/// An operation with what its request asks for, whichever table it is about.
+/// An operation with the fields and settings of its request, without names or numbers.
 type RequestForm = (Operation, BTreeSet<String>);
 
 /// A valid request that was called not implemented, although one of the same form has succeeded.
@@ -37,7 +37,7 @@ pub struct PartialRefusal {
 
 #[derive(Debug, Default)]
 pub struct Refusals {
-    /// Each form with the first id among the cases that have sent it.
+    /// Each form that has succeeded, with the smallest id among the cases in which it has.
     served: BTreeMap<RequestForm, String>,
     refused: BTreeSet<(String, RequestForm)>,
 }

@@ -1,7 +1,8 @@
-//! Passes the calls of a case through the relations between the fields of requests and responses.
+//! Checks the calls of a case against *relations*: rules that tie the fields of a response to earlier requests and
+//! responses. For example, the description of a backup has to repeat the name that CreateBackup gave it.
 //!
-//! A relation counts only in the cases that cite its clause, and only once the case is over. One wrong echo therefore
-//! fails a few cases and stops none.
+//! A relation is checked only in the cases that cite its clause, and is reported only once the case is over. One wrong
+//! field therefore fails a few cases, and stops none early.
 
 use std::collections::BTreeSet;
 
@@ -19,9 +20,11 @@ pub struct CitedRelations<'a> {
 }
 
 impl<'a> CitedRelations<'a> {
-    /// `has_shadow` says that all its fields are [compared](lookback_differential_fields::fields) anyway.
+    /// `has_shadow` says that all fields are [compared](lookback_differential_fields::fields) with the reference
+    /// model's anyway, so that no relation needs checking.
     pub fn of(program: &'a Program, prefix: &str, has_shadow: bool) -> Self {
-        // A case is as strong as its first clause, so a weak clause counts only there.
+        // A failure weighs as much as the case's first clause, so a clause with weak evidence counts only if it is the
+        // first.
         let counts =
             |it: &&str| relations::has_clause(it) && (Some(*it) == program.clause() || !relations::is_weak(it));
         let mut clauses: BTreeSet<&str> = program.clauses.iter().map(String::as_str).filter(counts).collect();

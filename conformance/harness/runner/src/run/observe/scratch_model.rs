@@ -1,4 +1,5 @@
-//! A reference model for one question: what do these writes leave in a table?
+//! Computes the effect of one write on a throwaway reference model, so that a [detour](super::detour) can reproduce
+//! that effect with PutItem and DeleteItem.
 
 use std::time::Duration;
 
@@ -21,8 +22,8 @@ pub struct Keyed {
     pub item: Option<Value>,
 }
 
-/// The items after a write on a model that holds only them. `None` if it rejects the write, or in a build without the
-/// model.
+/// Applies a write to a model that holds only the items in `before`, and returns those items afterwards. `None` if the
+/// model rejects the write.
 pub async fn on_the_model(before: &[Keyed], operation: Operation, input: &Value) -> Option<Vec<Option<Value>>> {
     let model = Box::new(lookback_in_process::model::Model::new(Default::default()));
     for keyed in before {
@@ -43,7 +44,7 @@ pub async fn on_the_model(before: &[Keyed], operation: Operation, input: &Value)
     Some(after)
 }
 
-/// Sends a request that was meant for the service, whose ARNs it has.
+/// Sends the model a request that was meant for the service. The service's table ARNs are replaced by table names.
 async fn call(model: &dyn Target, mut request: Request) -> Option<Answer> {
     if String::from_utf8_lossy(&request.body).contains(":table/") {
         let arn_start = regex::bytes::Regex::new(r#""arn:[^"]*?:table/"#).ok()?;

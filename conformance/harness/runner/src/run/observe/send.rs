@@ -26,10 +26,10 @@ use crate::run::steps::suspend::save_before_sending;
 
 /// The pause between two tries of a request that exceeds a concurrency quota, in seconds.
 const QUOTA_PAUSE_S: f64 = 10.0;
-/// A longer body with HTTP 200 is no error in disguise.
+/// A body with HTTP 200 that is longer than this cannot be an error message, so it need not be parsed to find out.
 const ERROR_BYTES_MAX: usize = 1024;
 
-/// What to do about a request that the guard has stopped.
+/// The advice for a request that the client's guard has blocked, because it would change a resource of someone else.
 const OWN_RESOURCES_ONLY: &str =
     "A case may change only what it creates: use a table of `tables`, or a name that starts with the variable `case`";
 
@@ -82,8 +82,8 @@ impl Session<'_> {
         self.send(Request::of(operation, input)).await
     }
 
-    /// Like [`Self::send`]. A request that the case has `written` need not be idempotent, and comes with a test for the
-    /// responses that it expects, which are not retried.
+    /// Like [`Self::send`]. `written` is set for a request that is spelled out in the case. Such a request need not be
+    /// idempotent, and `written` says which responses the step expects, so that those are not retried.
     pub async fn exchange(&mut self, request: &Request, written: Option<Expects<'_>>) -> Result<Answer, Stop> {
         self.env.check_interrupted()?;
         let awaited_since = self.calls.awaited_since(request);
@@ -125,7 +125,8 @@ impl Session<'_> {
         if is_interrupted {
             Box::pin(super::faults::end_states_at_restart(self)).await?;
         }
-        // An HTTP 500 that a retry gets past fails no case. But a change may have it where its baseline never does.
+        // An HTTP 500 that goes away on a retry fails no case. It is still noted, because it is a regression if the
+        // baseline build never returns it.
         if let Some(error) = errors.retried.filter(|_| answer.raw.status < 500) {
             self.note(Fact::Wrong(Weight::BesideBaseline, error));
         }
@@ -141,7 +142,7 @@ impl Session<'_> {
         Ok(answer)
     }
 
-    /// Repeats a request while its response is a passing error that the case does not expect. Returns the last
+    /// Repeats a request while its response is a transient error that the case does not expect. Returns the last
     /// response.
     async fn send_with_retries(
         &mut self,

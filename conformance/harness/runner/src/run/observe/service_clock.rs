@@ -33,7 +33,7 @@ pub async fn time_of_day_s(target: &dyn Target) -> Option<u32> {
     Some(now_s.rem_euclid(DAY_S.into()) as u32)
 }
 
-/// Advances a movable clock to this time of day. A clock that fails is a matter of the steps that follow.
+/// Advances a movable clock to this time of day. Errors are ignored: the steps that follow will meet them too.
 pub async fn wait_for_time_of_day(target: &dyn Target, wanted_s: Option<u32>) {
     if let Some(wanted_s) = wanted_s
         && let Some(now_s) = time_of_day_s(target).await

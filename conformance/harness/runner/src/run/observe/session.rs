@@ -62,11 +62,12 @@ impl<'a> Session<'a> {
         self.env.journal.current().note(step, fact);
     }
 
-    /// `None` if the case takes no recovery path.
+    /// The states that the case's tables have gone through; `None` if the case takes no recovery path.
     pub fn tracker(&self) -> Option<&TableTracker> {
         self.observers.tracker()
     }
 
+    /// Asks the table tracker a question; `false` if there is no tracker.
     pub fn knows(&self, question: impl FnOnce(&TableTracker) -> bool) -> bool {
         self.tracker().is_some_and(question)
     }
@@ -80,7 +81,8 @@ impl<'a> Session<'a> {
         self.note(Fact::Checked(CheckSubject::Step, Default::default()));
     }
 
-    /// Records a failure that does not end its step. No later step gets its output again.
+    /// Records a failure that does not end its step. The service's output so far is attached to this failure, and to no
+    /// later one.
     pub fn record_mismatch(&mut self, mut failure: Findings) {
         self.observers.output.show(self.env, &self.at, &mut failure);
         self.observers.output.skip(self.env);
@@ -93,7 +95,8 @@ impl<'a> Session<'a> {
         Stop::Indeterminate(format!("{at}: {why}", at = self.at).into())
     }
 
-    /// Begins requests that are no part of the case.
+    /// Begins the runner's own requests, such as source scans, which are sent as `caller` and are no part of the case.
+    /// Pass the result to [`Self::step_back`] afterwards, to restore what the case's own calls had left.
     pub fn step_aside(&mut self, caller: Caller) -> Aside {
         Aside {
             last_exchange: self.calls.last_exchange.take(),
@@ -162,8 +165,8 @@ impl<'a> Session<'a> {
         Stop::Fail(self.findings(findings))
     }
 
-    /// A failure of the current step as a whole. Expectations hold a checksum of both phrases if the step compares
-    /// items.
+    /// A failure of the current step as a whole. If the step compares items, expectation files hold a checksum of both
+    /// phrases.
     pub fn fail_with(&self, expected: &str, got: &str) -> Stop {
         let wanted = Wanted::Phrase(expected.to_owned());
         let got = Got::Phrase(got.to_owned());
@@ -176,7 +179,7 @@ impl<'a> Session<'a> {
     }
 }
 
-/// What a case had before it sent requests that are no part of it.
+/// The state that [`Session::step_aside`] saves and [`Session::step_back`] restores.
 pub struct Aside {
     last_exchange: Option<Exchange>,
     ambiguous_write: Option<AmbiguousWrite>,

@@ -1,5 +1,7 @@
-//! Fills up a [short page](lookback_client::pagination::short_page), so that a case does not see where the service has
-//! ended it.
+//! Completes a [short page](lookback_client::pagination::short_page) from the pages that follow it.
+//!
+//! For example, a step lists backups with `Limit` 3, and the service returns one entry and a cursor. That is allowed,
+//! so the runner follows the cursor, and the step checks a page with three entries.
 
 use lookback_case_format::case::CallStep;
 use lookback_client::Request;

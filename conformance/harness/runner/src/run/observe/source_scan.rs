@@ -1,6 +1,11 @@
-//! Reads the live tables of a case before a backup or an export takes their items. Such a *source scan* shows later
-//! whether an item was lost by the recovery, or was never there. The [tracker](lookback_judge::tracker) says when to
-//! read.
+//! Scans the tables of a case before they are backed up, restored or exported.
+//!
+//! Suppose that a restored table lacks an item. If the *source scan* had the item, the backup or restore has lost it.
+//! If not, the table had lost the write before. Scanning again afterwards shows whether the recovery has damaged its
+//! source.
+//!
+//! The [table tracker](lookback_judge::tracker) says when to scan. A *state* is one table between two bursts of writes.
+//! A *bystander* is a table that an event, such as a DeleteBackup or a long wait, must not change.
 //!
 //! These requests are no part of the case, so their errors never change its verdict, although wrong items do. A case
 //! with bulk data reads its tables only after wrong items, and is [run once more](crate::run::schedule::attempt) if
@@ -44,16 +49,18 @@ use crate::run::schedule::attempt::AttemptPlan;
 pub const BATCH_KEYS_MAX: usize = 100;
 /// How many keys of one table are looked up one by one.
 const SINGLE_LOOKUPS_MAX: usize = 1000;
-/// The operations by which a path can damage a table without bringing anything back.
+/// The operations that may damage an existing table, even in a case that recovers no items.
 const BYSTANDER_EVENTS: [Operation; 4] = [DeleteBackup, RestoreTableFromBackup, RestoreTableToPointInTime, ImportTable];
-/// A shorter wait belongs to the job before it, which may still be at work.
+/// Tables are scanned before a wait of at least this many seconds. A change during a shorter wait is blamed on the job
+/// before it, which may still be running.
 const IDLE_S_MIN: f64 = 3600.0;
 
 #[derive(Default)]
 pub struct SourceScans {
-    /// While requests are sent that are no part of the case, in whose name.
+    /// Set while the runner sends requests that are no part of the case: the caller that sends them.
     pub aside: Option<Caller>,
-    /// Whether the current step follows the start of a job at once.
+    /// Whether the current step directly follows the start of a job, such as an export. A scan would then delay a step
+    /// that is meant to overlap with the job.
     pub is_beside_job: bool,
     pub twins: super::twins::Twins,
 }
@@ -61,9 +68,9 @@ pub struct SourceScans {
 /// What is known of a request before it is sent.
 pub(super) struct Before {
     now_s: Option<f64>,
-    /// The tables that it has to leave alone if it succeeds.
+    /// The tables that the request must not change if it succeeds.
     bystanders_of_success: Vec<Bystander>,
-    /// Those that it has to leave alone if it is rejected.
+    /// The tables that the request must not change if it is rejected.
     bystanders_of_rejection: Vec<Bystander>,
 }
 
@@ -96,7 +103,8 @@ impl SourceScans {
     }
 }
 
-/// If the first of these steps starts a job, reads what the calls that follow at once will need.
+/// If the first of these steps starts a job, makes the source scans for the calls that directly follow it in advance,
+/// so that no scan comes between the job and those calls.
 pub async fn before_step(session: &mut Session<'_>, steps: &[Action]) {
     let first = steps.first().and_then(Action::call);
     if session.observers.source_scans.is_beside_job || !first.is_some_and(|it| starts_job(it.call)) {
@@ -122,11 +130,12 @@ pub async fn before_step(session: &mut Session<'_>, steps: &[Action]) {
         }
     }
     for state in states {
-        read_in_time(session, state).await;
+        scan_if_due(session, state).await;
     }
 }
 
-/// Reads and ends the states that a request is about to change or hand to a path. `None` if it is no evidence.
+/// Scans the tables that a request is about to change, back up, restore or export, and ends the states that it changes.
+/// `None` if the table tracker does not follow this request.
 pub(super) async fn before_request(session: &mut Session<'_>, request: &Request) -> Result<Option<Before>, Stop> {
     let is_evidence = session.observers.source_scans.aside.is_none()
         && (!request.operation.is_read() || request.operation == ListBackups);
@@ -139,7 +148,7 @@ pub(super) async fn before_request(session: &mut Session<'_>, request: &Request)
     others.retain(|it| !ended.contains(it));
     end_states(session, ended, may_start_expiry(request)).await?;
     for state in others {
-        read_in_time(session, state).await;
+        scan_if_due(session, state).await;
     }
     let bystanders_of_success = read_bystanders(session, |it| it.bystanders_of_removal(request)).await;
     let bystanders_of_rejection = read_bystanders(session, |it| it.bystanders_of_refusal(request)).await;
@@ -165,14 +174,15 @@ impl Before {
     }
 }
 
-/// Notes what a table has to hold, where only the case can say that.
+/// Tells the table tracker which items a freshly imported table has to hold. It has no source table, so only the case
+/// knows.
 pub fn note_expected(session: &mut Session<'_>, table: &str, items: &KnownItems) {
     if let Some(state) = session.tracker().and_then(|it| it.fresh_import(table)) {
         session.note(TableEvidence::Imported(state, items.clone().into()));
     }
 }
 
-/// Reads the tables that a long wait has to leave alone.
+/// Scans the tables that must not change during a long wait.
 pub async fn before_wait(session: &mut Session<'_>, seconds: f64) {
     if seconds >= IDLE_S_MIN {
         let bystanders = read_bystanders(session, TableTracker::bystanders_of_time).await;
@@ -180,7 +190,8 @@ pub async fn before_wait(session: &mut Session<'_>, seconds: f64) {
     }
 }
 
-/// Reads the tables that an event has to leave alone, and returns them. Beside a job, it is the job that has them.
+/// Scans the tables that an event must not change, and returns them. There are none right after the start of a job,
+/// because a change is then blamed on that job.
 async fn read_bystanders(
     session: &mut Session<'_>,
     of_event: impl FnOnce(&TableTracker) -> Vec<Bystander>,
@@ -189,31 +200,32 @@ async fn read_bystanders(
     let bystanders = tracker.map(of_event).unwrap_or_default();
     for (state, suspect) in &bystanders {
         if session.knows(|it| it.holder(*state) != Some(*suspect)) {
-            read_in_time(session, *state).await;
+            scan_if_due(session, *state).await;
         }
     }
     bystanders
 }
 
-/// `expire`: items may expire from now on, without any write.
+/// Scans tables for the last time in these states, and tells the table tracker that the states have ended. `expire`
+/// says that items may vanish from then on without any write.
 pub async fn end_states(session: &mut Session<'_>, states: Vec<State>, expire: bool) -> Result<(), Stop> {
     for state in states {
         let ended_s = match session.knows(|it| it.is_timed(state)) {
             true => Some(session.env.service_clock_s().await?),
             false => None,
         };
-        read_in_time(session, state).await;
+        scan_if_due(session, state).await;
         session.note(TableEvidence::Ended(state, ended_s, expire));
     }
     Ok(())
 }
 
-/// Reads every table that a path has had since its last reading, and records what the paths have changed, and what a
-/// reading has got wrong.
+/// Call it at the end of a case. Scans every table that was backed up, restored or exported since its last scan.
+/// Records a failure if a recovery has changed its source table, or if a scan has shown wrong items.
 pub async fn check_sources(session: &mut Session<'_>) {
     let tables = session.tracker().into_iter().flat_map(TableTracker::tables);
     for state in Vec::from_iter(tables.map(|(state, _)| state)) {
-        settle(session, state).await;
+        scan_until_settled(session, state).await;
     }
     let changes = session.tracker().map(blame::source::changes);
     for findings in changes.unwrap_or_default() {
@@ -223,8 +235,8 @@ pub async fn check_sources(session: &mut Session<'_>) {
     let is_judged = session.attempt.ambiguous_write.is_none();
     let tracker = session.tracker().filter(|_| is_judged);
     if let Some(findings) = tracker.and_then(blame::live::wrong_reading) {
-        // In a case that has failed, the blame already says what the readings have shown. A baseline must still not
-        // count as right.
+        // If the case has already failed, the blame of that failure says what the scans have shown. The finding is then
+        // kept only for comparing builds, where these items must not count as right.
         if session.env.journal.current().failures().next().is_some() {
             session.note(Fact::Wrong(Weight::BesideBaseline, findings));
         } else {
@@ -233,7 +245,8 @@ pub async fn check_sources(session: &mut Session<'_>) {
     }
 }
 
-/// Whose fault each wrong item of a table or an export is, once the tracker has all that can be had.
+/// Decides whose fault each wrong item of a table or an export is. Scans tables and [twins](super::twins) until the
+/// table tracker has all the evidence that it asks for.
 pub async fn blames(
     session: &mut Session<'_>,
     subject: BlamedRead<'_>,
@@ -250,16 +263,17 @@ pub async fn blames(
     vec![Blamed::Unjudged; compared.wrongs.len()]
 }
 
-async fn read_in_time(session: &mut Session<'_>, state: State) {
+async fn scan_if_due(session: &mut Session<'_>, state: State) {
     let is_put_off = |it: &TableTracker| session.observers.source_scans.is_beside_job && !it.readings(state).is_empty();
     let is_due = |it: &TableTracker| it.reads_first && !it.is_read(state) && !is_put_off(it);
     if session.knows(is_due) && !session.calls.meanwhile.may_be_ahead(&session.at) {
         read_table(session, state).await;
-        settle(session, state).await;
+        scan_until_settled(session, state).await;
     }
 }
 
-async fn settle(session: &mut Session<'_>, state: State) {
+/// Scans a table again while that can still show what a recovery has done to it.
+async fn scan_until_settled(session: &mut Session<'_>, state: State) {
     while session.knows(|it| it.is_unsettled(state)) {
         read_table(session, state).await;
     }
@@ -279,7 +293,7 @@ fn read_table<'s>(session: &'s mut Session<'_>, state: State) -> BoxFuture<'s, (
     })
 }
 
-/// Scans a table, and `looks_up` the keys that the Scan lacks of those that `state` may hold.
+/// Scans a table. With `looks_up`, also looks up each key that `state` may hold and that the Scan has not returned.
 pub(super) async fn scan_source(
     session: &mut Session<'_>,
     caller: Caller,
@@ -298,7 +312,8 @@ pub(super) async fn scan_source(
     };
     let mut source_scan = scan.map(|it| SourceScan::of_scan(key_names, it));
     if let Some((source_scan, keys)) = source_scan.as_mut().zip(keys) {
-        // A key of the source of an import may have other attributes.
+        // A key that comes from the source files of an import may have further attributes, so it is also matched as an
+        // item.
         let lacked = keys.into_iter().filter(|(id, key)| !source_scan.has_key(id) && source_scan.entry(key).is_none());
         let keys = Vec::from_iter(lacked.map(|(_, key)| key));
         source_scan.has_gaps = !look_up(session, table, &keys, source_scan).await;
@@ -318,7 +333,7 @@ async fn look_up(session: &mut Session<'_>, table: &str, keys: &[Value], source_
         let lacking = keys.iter().filter(|it| source_scan.entry(it).is_none());
         single_keys.extend(lacking.map(|key| (key, is_answered)));
     }
-    // A batch may share the defect of the Scan.
+    // BatchGetItem may have the same defect as Scan, so the keys that are still missing are tried with GetItem.
     let mut is_answered = single_keys.len() <= SINGLE_LOOKUPS_MAX;
     for (key, was_answered) in single_keys.into_iter().take(SINGLE_LOOKUPS_MAX) {
         let answer = session.send(get_item(table, key)).await;

@@ -1,9 +1,9 @@
-//! Tells a job that never ends from a slow one, on a movable clock.
+//! Distinguishes a job (such as a restore) that never ends from a slow one, on a service with a movable clock.
 //!
-//! A job is *stuck* if it stays in progress for hours of that clock and for 30 s of real time, and the service has
-//! ended a job of the same kind and size in a tenth of that. A run waits so long once for each kind. Without such a
-//! job, it gets a minute, or ten with bulk data. Either way, the last word is with [`unfinished::examine`], which lets
-//! days pass.
+//! A job is *stuck* if it stays in progress for hours of that clock and for 30 s of real time, although the service has
+//! finished a job of the same kind and size in a tenth of that real time. A run waits that long only once for each kind
+//! of job. If there is no comparable job, the limit is a minute, or ten minutes with bulk data. Either way,
+//! [`unfinished::examine`] makes the final decision, after moving the clock by days.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
@@ -91,7 +91,7 @@ fn plainest_case(operation: Operation) -> Option<Case> {
 }
 
 impl Jobs {
-    /// Notes the job that a call has started, or how long one has taken that it shows to have ended.
+    /// Notes the job that a call has started. If the response shows that a job has ended, notes how long it took.
     pub(super) fn note(&mut self, env: Env<'_>, request: &Request, answer: &Answer) {
         let operation = request.operation;
         let program = env.program;
@@ -127,7 +127,7 @@ impl Session<'_> {
         Some(kind)
     }
 
-    /// Whether one of its kind has been stuck, and this one has `waited` for long enough to be so too.
+    /// Whether an earlier job of the same kind was stuck, and the polled job has `waited` long enough to be stuck too.
     pub(super) fn is_stuck_again(&self, waited: Duration) -> bool {
         let history = &self.env.shared().jobs;
         let kind = self.polled_job();
@@ -203,7 +203,7 @@ impl Session<'_> {
         examination
     }
 
-    /// Gives the service a comparable job. Only its duration counts.
+    /// Runs a simple case with the same kind of job, only to measure how long the service takes for it.
     fn run_plainest_case<'s>(&'s self, operation: Operation, limit: Duration) -> BoxFuture<'s, ()> {
         Box::pin(async move {
             let Some(case) = plainest_case(operation) else {

@@ -3,15 +3,16 @@
 //! | a throttle of an operation with a documented rate | in a case that cites this rate | in any other case |
 //! | --- | --- | --- |
 //! | other clients may use the service | the rate is not judged | |
-//! | the times of our calls prove that it was within the rate | the case fails | the promise of the rates is broken |
+//! | the times of our calls prove that it was within the rate | the case fails | the promise about rates is broken |
 //! | our own calls may have exceeded the rate | the case needs a paced run | |
 //!
-//! A *paced* run is alone. It sends as many calls in a row as a second allows, and then waits for over a second.
-//! However slow the machine or the network is, the service cannot then have received more than documented, so any
-//! throttle fails the case.
+//! A *paced* run repeats the case while no other case runs. It sends as many calls in a row as a second allows, and
+//! then waits for over a second. However slow the machine or the network is, the service cannot then have received more
+//! than documented, so any throttle fails the case.
 //!
-//! If the first clause says that a job uses no capacity, a throttled read or write, or any
-//! ProvisionedThroughputExceededException, fails the call at once. Such a case has to stay within its table's capacity.
+//! If a case's first clause says that a backup, restore or export uses none of the table's capacity, a throttled read
+//! or write, or any ProvisionedThroughputExceededException, fails the call at once. Such a case has to stay within its
+//! table's capacity.
 
 pub(crate) mod load;
 mod moment;
@@ -62,11 +63,11 @@ const TURN_POLL: Duration = Duration::from_millis(200);
 pub(crate) struct ThrottledCases {
     /// The cases whose rate is not judged yet, because our own calls may have exceeded it.
     pub suspects: BTreeSet<String>,
-    /// Those whose next run is their second one.
+    /// The cases whose next run is paced.
     pub paced: BTreeSet<String>,
     seen: Throttles,
-    /// Each running program has it for reading, and a paced one for writing. Several engines may run programs on one
-    /// service.
+    /// Each running program holds this lock for reading, and a paced program for writing, so that it runs alone even if
+    /// several engines share the service.
     turns: Arc<RwLock<()>>,
 }
 
@@ -129,7 +130,7 @@ impl Shared {
                 slot.acquire().await;
                 return Turn { _shared: shared, _alone: alone };
             }
-            // Those that it waits for may need its slot.
+            // The programs that this one waits for may need its concurrency slot.
             slot.release();
             tokio::time::sleep(TURN_POLL).await;
         }

@@ -1,9 +1,13 @@
-//! A step that relies on a transient status is judged only with proof that the status still held.
+//! Checks that a transient status still held before a step that relies on it is failed.
+//!
+//! For example, a case expects DeleteTable to be rejected while the table is CREATING. If the call succeeds, the table
+//! may simply have become ACTIVE first.
 //!
 //! No minimum duration is promised for CREATING, UPDATING, DELETING or IN_PROGRESS, so a slow network can deliver a
 //! request after the status has ended. The proof is a DescribeTable or DescribeImport response that still shows the
 //! status after the mismatch. Where the request itself may have ended the status, the proof is a control experiment:
-//! another [`attempt`](super::attempt) at the case, which omits the request and measures how long the status lasts.
+//! another [`attempt`](crate::run::schedule::attempt) at the case, which omits the request and measures how long the
+//! status lasts.
 
 use lookback_case_format::case::{CallStep, Expectation};
 use lookback_case_format::program::{Action, flattened};
@@ -133,7 +137,8 @@ impl TransientStatus {
         Some(transient)
     }
 
-    /// Whether a step has the precondition that a table is CREATING. That of an import appears long after its request.
+    /// Whether a step has the precondition that a table is CREATING. The table of an import appears only long after its
+    /// request.
     pub fn is_sighted_by(step: &CallStep) -> bool {
         let body = step.expect.as_ref().and_then(|it| it.body.as_ref());
         step.else_unspecified.is_some() && body.is_some_and(|it| it.is("/Table/TableStatus", "CREATING"))

@@ -1,7 +1,9 @@
-//! Finds out whether a wrong read of a restored or imported table is the fault of that recovery.
+//! Finds out whether a wrong read of a restored or imported table (a *copy*) is the fault of that restore or import.
 //!
-//! The read is repeated on a *stand-in*: a table that was filled by ordinary writes. One kind is the
-//! [twin](lookback_judge::tracker::twin).
+//! For example, a Query on an index of a restored table misses an item. The runner repeats the Query on a *stand-in*: a
+//! table that was filled by ordinary writes. If the item is missing there too, the defect is in the service's indexes,
+//! and not in the restore. One kind of stand-in is the [twin](lookback_judge::tracker::twin): a new table that gets the
+//! same writes as the original.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -31,7 +33,7 @@ use crate::run::steps::table::wait_for_table_status;
 #[derive(Default)]
 pub struct Twins {
     names: BTreeMap<Twin, String>,
-    /// Those that have rejected an item that they had to start with, so that its absence proves nothing.
+    /// The names of the twins that have rejected one of their initial items. A missing item proves nothing there.
     incomplete: BTreeSet<String>,
     count: usize,
 }
@@ -122,7 +124,7 @@ pub(super) async fn try_write(session: &mut Session<'_>, write: Request) -> Resu
 }
 
 /// The next live table on which to repeat a read of a copy, and its name. [`StandIn::Refilled`] also gets `more_items`.
-/// The caller has stepped aside.
+/// Call [`Session::step_aside`] first.
 pub async fn next_stand_in(
     session: &mut Session<'_>,
     repeated: &mut Repeated<'_>,
@@ -159,7 +161,7 @@ pub async fn next_stand_in(
     None
 }
 
-/// Blames the findings of a `call` or `pages` step that reads items, by the same request to stand-ins.
+/// Decides whose fault the findings of a `call` or `pages` step that reads items are, by repeating it on stand-ins.
 pub async fn repeat_read(session: &mut Session<'_>, step: &Action, findings: &mut Findings) {
     let last = session.calls.last_request();
     let is_sent = matches!(step, Action::Call(_) | Action::Pages(_)) && session.at.missing_variable.is_none();

@@ -1,8 +1,9 @@
-//! Leaves out a call that the service does not offer and that changes no items, so that a recovery path is judged all
-//! the same.
+//! Skips a call that the service does not offer and that changes no items, such as TagResource, so that the program can
+//! still test its backup, restore or export.
 //!
-//! Only a program that takes detours does so. A later step may rely on that call, as an export relies on point-in-time
-//! recovery. So from then on only wrong items count, and any other failure ends the program as unsupported.
+//! Only programs that allow [detours](super::detour) do this. A later step may rely on the skipped call, as an export
+//! relies on UpdateContinuousBackups. So from then on only wrong items count, and any other failure ends the program as
+//! unsupported.
 
 use lookback_case_format::bind::mentions;
 use lookback_case_format::program::Action;
@@ -56,11 +57,11 @@ pub async fn past_unoffered(session: &mut Session<'_>, step: &Action, stop: Stop
     };
     let later = || env.program.steps.iter().enumerate().skip(index + 1);
     let dependents = Vec::from_iter(later().filter(|(_, it)| uses_result(it, step)));
-    let is_due = env.program.takes_detours
+    let can_skip = env.program.takes_detours
         && matches!(why.kind, ReasonKind::Declared | ReasonKind::Refused(_))
         && leaves_items_alone(step)
         && dependents.iter().all(|(_, it)| is_dispensable(it));
-    if !is_due {
+    if !can_skip {
         return Err(stop);
     }
     let next_recovery = later().find(|(_, it)| recovery_paths::started_by(env.program, it).is_some());
@@ -79,7 +80,7 @@ pub async fn past_unoffered(session: &mut Session<'_>, step: &Action, stop: Stop
 }
 
 /// A service without a switch for point-in-time recovery may always have it. So the runner goes on as if that call had
-/// succeeded, and reads the source scans without which a wrong export could not be blamed.
+/// succeeded, and makes the source scans without which a wrong export could not be blamed.
 async fn assume_recovery(session: &mut Session<'_>, step: &Action) -> Result<(), Stop> {
     if let Some((operation @ UpdateContinuousBackups, input)) = step.request() {
         let request = Request::of(operation, &session.value(input).await?);

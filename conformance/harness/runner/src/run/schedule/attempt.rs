@@ -2,17 +2,18 @@
 //!
 //! - A write that gets HTTP 500 may have taken effect, so its retry may be rejected or applied twice. The attempt then
 //!   counts only if it passes. A step that gets HTTP 500 in several consecutive attempts fails.
-//! - Some steps must send a request while a resource has a [`transient`](super::transient) status such as CREATING. If
-//!   the request may itself end that status, nothing shows afterwards that it arrived in time. A control attempt then
-//!   leaves the request out and measures whether the status lasts long enough.
+//! - Some steps must send a request while a resource has a [`transient`](crate::run::observe::transient) status such as
+//!   CREATING. If the request may itself end that status, nothing shows afterwards that it arrived in time. A control
+//!   attempt then leaves the request out and measures whether the status lasts long enough.
 //! - Exports under one prefix have overlapped, and no manifest says which files are whose. The next attempt runs them
 //!   in turn.
-//! - Bulk data was wrong, and no control says whose fault that is. The next attempt reads the controls in time.
-//! - The wrong items of a fixed scenario have nothing in common. The next attempt shows whether they are the same
-//!   again.
+//! - A case with bulk data has wrong items, and has saved time by not scanning its source tables, so the cause is
+//!   unknown. The next attempt scans them before each backup or export.
+//! - The wrong items of a fixed scenario (a case `data-*/story-*`) have nothing in common. The next attempt shows
+//!   whether they are the same again.
 //!
-//! A loss that was seen before such an event is reliable. Each attempt appends its losses to the
-//! [record](lookback_reporting::losses), and the next attempt reports them too.
+//! A *loss* (of an item, a table or a backup) that was seen before such an event is reliable. Each attempt appends its
+//! losses to the [record](lookback_reporting::losses), and the next attempt reports them too.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -62,6 +63,7 @@ pub struct AttemptPlan {
     /// Whether an export starts only after the others under its prefix have ended.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub separates_exports: bool,
+    /// Whether source tables are scanned in advance even though the case has bulk data.
     #[serde(rename = "reads_bulk_controls", default, skip_serializing_if = "std::ops::Not::not")]
     pub scans_bulk_sources: bool,
     /// The findings that show the losses of the attempt before.
@@ -70,7 +72,7 @@ pub struct AttemptPlan {
     /// The positions of the steps that are [left out](super::omission).
     #[serde(skip)]
     pub omitted: Vec<String>,
-    /// Whether the tables are read around each write that has to be rejected.
+    /// Whether the tables are scanned before and after each write that has to be rejected.
     #[serde(skip)]
     pub is_watching: bool,
 }
@@ -152,7 +154,7 @@ fn record_losses(env: Env<'_>, run: &CaseResult) -> Vec<SeenLoss> {
     seen.collect()
 }
 
-/// Whether a path has returned wrong items of a fixed scenario for no known reason.
+/// Whether a recovery path has returned wrong items in a fixed scenario, and no common cause of them is known.
 fn may_be_chance(run: &CaseResult) -> bool {
     let findings = Vec::from_iter(run.failure.iter().flat_map(Findings::counted));
     let of_paths = findings.iter().filter(|it| it.recovery_path().is_some());

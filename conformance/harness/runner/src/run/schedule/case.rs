@@ -1,4 +1,4 @@
-//! One case from its preparation to its clean-up.
+//! Runs one attempt at a case: checks its requirements, prepares its tables, runs its steps, and cleans up.
 
 use std::time::Instant;
 
@@ -197,7 +197,7 @@ async fn run_remaining_steps(session: &mut Session<'_>) -> Result<(), Stop> {
         check_sources(session).await;
     }
     outcome?;
-    // A case that is about a write has not passed without it.
+    // A case that tests a write has not passed if that write was unsupported, and a detour has replaced it.
     match session.calls.detours.unsupported.take() {
         Some(why)
             if !program.has_generated_data()

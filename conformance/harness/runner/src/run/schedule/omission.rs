@@ -1,9 +1,10 @@
-//! Beside a baseline, an invalid request that both builds accept, or answer with a server error, must not hide the rest
-//! of its case.
+//! Runs the rest of a case after the service has failed to reject an invalid request.
 //!
-//! That request may have changed anything. So the case starts again under new names, and from then on undoes such
-//! writes. Where that is not possible, it starts again without the request. The verdict stays that of the first
-//! attempt, and only its check log grows.
+//! Such a request, whether accepted or answered with a server error, may have changed anything, so it normally ends the
+//! case. But when two builds are compared and both have that defect, it would hide all regressions in later steps. So
+//! the case starts again under new names, and from then on undoes such writes. Where that is not possible, it starts
+//! again without the request. The verdict stays that of the first attempt, and only its check log (the list of the
+//! checks made) grows.
 
 use lookback_case_format::program::{Action, Program};
 use lookback_findings::finding::Findings;
@@ -16,7 +17,7 @@ use crate::run::{CaseResult, TargetLost};
 /// How many requests one case may leave out.
 const OMITTED_MAX: usize = 100;
 
-/// Runs a case, and then what an invalid request has kept it from.
+/// Runs a case, and repeats it as needed to reach the steps after an invalid request that was not rejected.
 pub(super) async fn run(env: Env<'_>, number: usize) -> Result<CaseResult, TargetLost> {
     let mut plan = AttemptPlan::default();
     plan.omitted.clone_from(&env.options.omitted);

@@ -1,8 +1,8 @@
 //! Ends a case when its service goes down, and keeps that as a finding.
 //!
-//! A service that does not come back from a restart fails the case at once. A crash may be the work of another case, so
-//! it waits in the check log until the case has run alone. Either fails the run as an incident, whatever becomes of the
-//! case.
+//! A service that does not come back from a restart fails the case at once. A crash may have been caused by another
+//! case, so it is only stored in the check log until the engine has run this case alone. Both are also *incidents*,
+//! which fail the whole run whatever the verdict of the case is.
 
 use std::time::{Duration, Instant};
 
@@ -17,7 +17,8 @@ use crate::run::observe::session::Session;
 
 /// The reason of a case whose service has gone down.
 pub const PROCESS_ENDED: &str = "the service is broken: its process has ended";
-/// How long after a closed connection a crash is put down to it. A server notices one when it writes its response.
+/// A crash within this time after an injected disconnect is attributed to that disconnect. A server notices a closed
+/// connection only when it writes its response.
 const AFTERMATH: Duration = Duration::from_millis(500);
 
 /// Watches the service during one attempt, if Lookback has started it.
@@ -37,7 +38,7 @@ impl<'a> Watch<'a> {
         Self { env, instance }
     }
 
-    /// `None` if the service goes down first.
+    /// Runs `work`. Returns `None` if the service goes down first.
     pub async fn over<T>(self, work: impl Future<Output = T>) -> Option<T> {
         let Some((instance, count)) = self.instance else {
             return Some(work.await);

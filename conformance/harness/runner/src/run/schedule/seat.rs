@@ -1,4 +1,5 @@
-//! Runs a program in the place that the engine has given it.
+//! The engine's entry point: runs a program on the service and in the concurrency slot that the engine has assigned to
+//! it, which together are its *seat*.
 
 use lookback_case_format::program::Program;
 use lookback_client::Target;
@@ -25,7 +26,7 @@ pub struct Seat<'a> {
     pub slot: &'a Slot,
 }
 
-/// The exchanges of a run, until its result is final.
+/// The requests and responses of a program's run, held back from the recording until its result is final.
 pub struct Unrecorded<'a> {
     program: &'a Program,
     options: &'a Options,
@@ -56,7 +57,8 @@ pub async fn judge_in<'a>(
 }
 
 impl Unrecorded<'_> {
-    /// Appends them to the recording, if the run has one. They prove nothing if the service `was_broken`.
+    /// Appends the requests and responses to the recording, if the run has one. They prove nothing if the service
+    /// `was_broken`.
     pub async fn append(self, result: &CaseResult, was_broken: bool) {
         if let Some(recorder) = &self.options.shared.recorder {
             recorder.append(self.program, result, was_broken, self.journal).await;

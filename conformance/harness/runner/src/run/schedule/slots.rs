@@ -30,10 +30,10 @@ struct Pool {
     permits: Arc<Semaphore>,
     /// The number of cases that hold, have lent or are queueing for a permit.
     active: watch::Sender<usize>,
-    /// Held by the case that runs alone. Any other passes it before it becomes active.
+    /// Held by the case that runs alone. Every other case has to lock it briefly before it becomes active.
     gate: Arc<tokio::sync::Mutex<()>>,
-    /// Held by the case that runs alone, or is the next to do so. The one after it then queues behind those at the
-    /// `gate`.
+    /// Held by the case that runs alone, or is the next to do so. A further such case then queues behind the cases that
+    /// wait at the `gate`.
     turn_alone: Arc<tokio::sync::Mutex<()>>,
 }
 

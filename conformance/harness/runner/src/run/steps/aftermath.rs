@@ -1,6 +1,8 @@
-//! Looks at what a request has destroyed that had to be rejected and was not. This serves the comparison of two builds.
+//! Checks what an invalid request has destroyed when the service failed to reject it, and undoes the damage if
+//! possible.
 //!
-//! HTTP 500 and success are equally wrong responses to it, so only its effect tells two such builds apart.
+//! This serves the comparison of two builds. For example, both answer an invalid PutItem with HTTP 500, but only the
+//! new build also overwrites the item. The responses are equally wrong, so only the effect shows the regression.
 
 use lookback_case_format::program::{Action, Program};
 use lookback_client::Operation::{
@@ -67,11 +69,12 @@ pub(super) fn can_watch(program: &Program, step: &Action) -> bool {
     is_harmful && call.raw.is_none() && call.caller.is_none() && !program.has_generated_data()
 }
 
+/// Scans the tables that a step names, if the step has to be rejected and this attempt watches such steps.
 pub(super) async fn tables_before(session: &mut Session<'_>, step: &Action) -> Option<Tables> {
     let Action::Call(call) = step else {
         return None;
     };
-    // A reading would take the time in which the status has to be met.
+    // A scan would delay the step, which may have to arrive during a transient status such as CREATING.
     if !session.attempt.plan.is_watching
         || session.attempt.transient_status.is_some()
         || !can_watch(session.env.program, step)
@@ -103,7 +106,7 @@ pub(super) async fn look_and_undo(session: &mut Session<'_>, step: &Action, befo
     is_undone
 }
 
-/// Each look adds what it finds destroyed, if anything, to `results`.
+/// Adds one entry to `results` for each resource that it checks: what was destroyed there, or `None`.
 async fn look(
     session: &mut Session<'_>,
     step: &Action,
@@ -156,7 +159,7 @@ fn note(session: &mut Session<'_>, destroyed: Option<String>) {
     session.note(Fact::Wrong(Weight::BesideBaseline, findings));
 }
 
-/// Returns the items of the table afterwards.
+/// Deletes the `added` items and puts the `lost` ones back. Returns the items of the table afterwards.
 async fn undo(session: &mut Session<'_>, table: &str, lost: Vec<Value>, added: Vec<Value>) -> Option<Vec<Value>> {
     let input = json!({ "TableName": table });
     let description = session.call(DescribeTable, &input).await.ok()?;

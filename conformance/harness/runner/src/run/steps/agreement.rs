@@ -1,7 +1,9 @@
 //! The `items` step with `$itself`: compares the reads by key of a table, or one of its indexes, with that table's own
 //! Scan.
 //!
-//! This holds whichever items the table has, so it judges a copy whose items are left open.
+//! The reads have to agree whichever items the table has. So this can check a restored table whose exact items the case
+//! cannot predict. A disagreement is tried on [stand-ins](crate::run::observe::twins) too, to see whether the restore
+//! or import has caused it.
 
 use lookback_case_format::case::ItemsStep;
 use lookback_client::Caller;
@@ -50,7 +52,7 @@ pub(super) async fn check_agreement(
     }
     session.step_back(was);
     let mut blames = repeated.blames(session.tracker()).concat();
-    // It may lack the very items that would have shown the same defect.
+    // A stand-in that disagrees with itself may just lack the items that would have shown the same defect.
     for blamed in &mut blames {
         if live_disagrees && *blamed == Blamed::Step {
             *blamed = Blamed::Unjudged;
@@ -60,7 +62,7 @@ pub(super) async fn check_agreement(
     let subject = step.note.as_deref().unwrap_or("the table");
     let insight = Insight::cause(format!("in {subject}, {read} disagrees with a Scan of its own table"));
     let mut findings = blame::findings(session.at.id(), &compared, &blames, Some(insight));
-    // Once the Scan has shown items, a further read that shows none leaves no path unjudged.
+    // If the Scan has returned items, the recovery has been checked, even if a further read returns nothing.
     findings.retain(|it| it.kind != Kind::NotCompared || compared.expected_count == 0);
     Err(session.fail(findings))
 }

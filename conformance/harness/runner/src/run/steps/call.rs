@@ -202,8 +202,8 @@ async fn poll_until(
     if cannot_fail {
         poll = poll.without_failure_on_timeout();
     }
-    // A case that ends with this poll is about its invariant, and has not passed unless a response came during the
-    // status.
+    // A case that ends with this poll tests its invariant (`always`), and has not passed unless a response came during
+    // the transient status.
     let is_last = session.at.path == [session.env.program.steps.len().saturating_sub(1)];
     let mut unseen = transient.filter(|it| is_last && it.is_watched_by(step));
     loop {

@@ -1,12 +1,14 @@
 //! Extends a wait until the service has caught up with it, in two ways that a number of seconds cannot express.
 //!
 //! - The latest restorable time lags by five minutes on DynamoDB, and by more or by nothing on other services.
-//! - A jump of the clock is no week of running: expired items may be deleted by a real timer, and never in the past.
+//! - Moving the clock by a week is not the same as running for a week. A service may delete expired items on a real
+//!   timer, and the deletion then happens after the jump, not during it.
 //!
 //! Neither is a check. Once the service has had its time the case continues, and its next steps judge the service.
 //!
 //! The wait for expired items follows a jump of two days or more, and needs a `--max-wait` of at least 60. A wrong lag
-//! counts in the tier `behaviour`, and the items of the reported time are expected.
+//! is only a finding of the tier `behaviour`: a restore is expected to hold the items of the time that the service
+//! reports.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
@@ -26,13 +28,13 @@ use crate::run::observe::env::Env;
 use crate::run::observe::session::Session;
 use crate::run::observe::source_scan::end_states;
 
-/// One of the [`WINDOW_WAITS_S`] ends only when the recovery window has passed its start by so much. That is what the
-/// shortest of them leaves after DynamoDB's lag, less a second for rounding.
+/// A wait whose length is in [`WINDOW_WAITS_S`] ends only when the latest restorable time is this many seconds after
+/// the start of the wait. That is what the shortest such wait leaves after DynamoDB's lag, less a second for rounding.
 const WINDOW_MARGIN_S: f64 = 59.0;
 /// Expired items are awaited this long before the end of a wait, so that their deletion is in the recovery window
 /// afterwards.
 const AFTER_EXPIRY_S: f64 = 3600.0;
-/// How long the smoke profile waits for them in real time: for a thread that the jump of the clock has woken.
+/// How long the smoke profile waits for expired items in real time: for a thread that the jump of the clock has woken.
 const SMOKE_EXPIRY_WAIT_S: f64 = 0.2;
 /// Emulators look for expired items up to this many seconds apart, so a shorter wait shows nothing.
 const EXPIRY_PERIOD_S: f64 = 60.0;
@@ -45,9 +47,9 @@ const OVERDUE_DAYS: std::ops::Range<f64> = 3.0..1800.0;
 /// The tables of a case in which something happens while time passes.
 #[derive(Debug, Default)]
 pub struct Timed {
-    /// Those for which the case has configured point-in-time recovery.
+    /// The tables for which the case has configured point-in-time recovery.
     recovering: BTreeSet<String>,
-    /// Those with a time to live, and its attribute.
+    /// The tables with a time to live, and its attribute.
     expiring: BTreeMap<String, String>,
     /// For each operation whose effect may become visible only after a delay, when it last succeeded, on the target's
     /// clock.
@@ -62,7 +64,8 @@ impl Timed {
         env.may_need_real_time() && !self.expiring.is_empty() && !is_hopeless
     }
 
-    /// The time that the recovery windows have to reach during a wait that starts now, if it is one for their lag.
+    /// If a wait of `seconds` is meant to cover the lag of point-in-time recovery: the time that the latest restorable
+    /// times have to reach.
     pub async fn window_goal_s(&self, env: Env<'_>, seconds: f64) -> Result<Option<f64>, Stop> {
         let is_for_lag = WINDOW_WAITS_S.contains(&seconds) && !self.recovering.is_empty();
         match is_for_lag {
@@ -146,7 +149,7 @@ impl Timed {
             return;
         };
         match input.time_to_live_attribute.clone() {
-            // A successor of the same name keeps its expired items.
+            // A later table of the same name starts without a time to live.
             None if request.operation == DeleteTable => {
                 if request.caller == Caller::Own {
                     self.expiring.remove(&table);

@@ -49,8 +49,8 @@ pub(super) fn can_continue_after(step: &Action, findings: &[&Finding], answer: O
     }
 }
 
-/// A listing of backups without those that its request rules out. A case that went on with one of those would judge its
-/// path by the items of another. `None` for any other response.
+/// A listing of backups without those that its request rules out. A case that continued with such a backup would
+/// restore the wrong one, and blame the recovery path for its items. `None` for any other response.
 pub(super) fn requested_backups((request, answer): &(Request, Option<Answer>)) -> Option<Answer> {
     if request.operation != ListBackups {
         return None;

@@ -1,8 +1,8 @@
-//! Ends a case without a failure if it needs a SYSTEM backup that has lawfully expired before its 35 days.
+//! Ends a case without a failure if it needs a SYSTEM backup that has legitimately expired before its 35 days.
 //!
-//! With a shorter recovery period, the backup may last only for that period (SYSTEM-BACKUP-005). Failure reports and
-//! programs that users have saved still count on 35 days. A service is excused only if it has announced that expiry in
-//! a listing, the lifetime is a period that the case has given to that table, and the time has come.
+//! With a shorter recovery period, the backup may last only for that period (SYSTEM-BACKUP-005). Fixed scenarios, and
+//! programs that users have saved, assume 35 days. A service is excused only if it has announced that expiry in a
+//! listing, the lifetime is a period that the case has given to that table, and the time has come.
 
 use lookback_client::{Input, Request};
 use lookback_findings::json::Json;

@@ -1,6 +1,8 @@
-//! Beside a baseline, a case does not write its generated items for a recovery that the service is known to lack.
+//! Ends a case as unsupported before it writes its generated items, if the service is known to lack the backup,
+//! restore, export or import that the case needs. This saves the time of the writes.
 //!
-//! Any other run does, because its expectations may hold what those writes show.
+//! It applies only if the policy is to make every check, as when two builds are compared. Any other run makes the
+//! writes, because its expectation file may list findings of those writes.
 
 use lookback_case_format::program::Action;
 use lookback_case_format::recovery_paths::compares_data;

@@ -1,8 +1,9 @@
-//! Tells a service that never deletes expired items from one that overlooks the table of this case.
+//! Distinguishes a service that never deletes expired items from one that overlooks only the table of this case.
 //!
-//! A case that is about what follows an expiry is unsupported where nothing expires, since other cases report that. If
-//! an item expires in the plainest table and not in this one, the service offers time to live, and the case has found a
-//! defect.
+//! Some cases test what follows an expiry, and have the precondition that an item is gone. If it is still there, the
+//! runner makes a control experiment: a small built-in case with the simplest possible table. If nothing expires there
+//! either, the case is unsupported, since other cases report missing expiry. Otherwise the service does offer time to
+//! live, and the case has found a defect.
 
 use lookback_case_format::case::load;
 use lookback_client::Request;
@@ -15,7 +16,7 @@ use crate::run::{Answer, Options, Verdict};
 
 const WANTED: &str = "no item: its time to live has passed, and expired items of other tables are deleted";
 
-/// The item is overdue by three days, which is the least for which a case is held to its deletion.
+/// The control experiment. Its item is overdue by three days, the shortest delay after which a case demands a deletion.
 const CONTROL: &str = r#"{
     "title": "An item of the plainest table expires", "clauses": ["TTL-006"], "tables": { "t": {} },
     "steps": [

@@ -1,4 +1,5 @@
-//! Steps with generated data: writing it, and comparing tables and exports with what was acknowledged.
+//! Steps with generated data: writing it, and comparing tables and exports with what was acknowledged. Such a case does
+//! not list its items, but names a *dataset*, from which the writes and the expected items are computed.
 
 pub(super) mod export;
 pub mod source;

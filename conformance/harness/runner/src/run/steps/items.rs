@@ -57,7 +57,8 @@ pub async fn run_items(session: &mut Session<'_>, step: &ItemsStep) -> Result<()
         blames(session, BlamedRead::Table(&table), &compared, Some(&items)).await
     } else {
         let state = session.state_of(&table);
-        // With the expected entries beside its items, a copy passes on nothing but further ones.
+        // A stand-in that is refilled from this table also gets the expected entries, so extra entries are the only
+        // defect that it can inherit.
         let found = std::slice::from_ref(&compared);
         let mut repeated = Repeated::new(state, found, |it| it.mismatch != Mismatch::Extra);
         let was = session.step_aside(Caller::Own);

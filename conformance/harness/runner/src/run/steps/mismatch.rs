@@ -51,8 +51,8 @@ pub async fn handle_step_failure(
     }
     let answer = session.calls.last_answer().cloned();
     let findings = failure.counted();
-    // A twin repeats the writes of a table without their faults, so later blame could not tell a consequence from a new
-    // defect.
+    // Wrong items after an injected fault end the case. Blame may replay a table's writes on a new table (its *twin*),
+    // but without the faults, so it could not distinguish later consequences from a new defect.
     let mut earlier = program.steps.iter().take(index.unwrap_or(0));
     let has_had_fault = earlier.any(|it| it.fault().is_some());
     let continues = can_continue_after(step, &findings, answer.as_ref())
@@ -93,8 +93,8 @@ pub async fn handle_step_failure(
     Err(Stop::Blocked)
 }
 
-/// Whether a long history has spent real time on a backup that was never listed. It would wait as long for each further
-/// one.
+/// Whether a random program or a fixed scenario has spent real time polling for a backup that was never listed. It
+/// would wait as long for each further backup.
 fn has_waited_in_vain(session: &Session<'_>, step: &Action) -> bool {
     let exchange = session.calls.last_exchange.as_ref();
     session.env.program.takes_detours

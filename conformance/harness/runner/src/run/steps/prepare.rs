@@ -126,8 +126,8 @@ fn check_preparation_succeeded(session: &Session<'_>, request: &Request, answer:
     Err(session.fail(vec![Finding::at("", wanted, answer.into())]))
 }
 
-/// Creates a table of `tables`. If the service rejects it, a case that can do without indexes tries so, and reports a
-/// rejection that calls the request invalid.
+/// Creates one of the case's `tables`. If the service rejects it and the case can do without some indexes, tries again
+/// without them. The first rejection is still reported, unless it says that the request is unsupported.
 async fn prepare_table(session: &mut Session<'_>, definition: &Value) -> Result<(), Stop> {
     let stop = match create_table(session, definition).await {
         Err(stop @ (Stop::Fail(_) | Stop::Unsupported(_))) if session.tracker().is_some() => stop,

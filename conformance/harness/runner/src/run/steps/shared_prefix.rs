@@ -85,7 +85,7 @@ impl Exports {
         all.filter(|(_, it)| it.destination == *destination)
     }
 
-    /// The ARNs of the exports whose files are not noted.
+    /// The ARNs of the exports to `destination` whose data files have not been identified yet.
     fn unseparated(&self, destination: &Destination) -> Vec<String> {
         let open = self.to(destination).filter(|(_, it)| it.files.is_none());
         open.map(|(arn, _)| arn.clone()).collect()
@@ -109,7 +109,7 @@ pub(super) async fn separate_export(session: &mut Session<'_>, request: &Request
     let destination = Destination::of(request.input());
     let unseparated = session.resources.exports.unseparated(&destination);
     if let [last] = unseparated.as_slice() {
-        // How it ends is the matter of its own step.
+        // If that export fails, its own step reports it.
         match wait_until_completed(session, last, EXPORT_WITHIN_S).await {
             Ok(_) | Err(Stop::Fail(_)) => {}
             Err(stop) => return Err(stop),

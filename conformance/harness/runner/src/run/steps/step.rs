@@ -135,7 +135,7 @@ async fn run_call_past_invariant_failure(session: &mut Session<'_>, step: &CallS
     let (Err(Stop::Fail(failure)), Some(_), None) = (&outcome, &step.always, &session.env.program.unspecified) else {
         return outcome;
     };
-    // A write takes a detour instead.
+    // A write is handled by `past_write` instead, which replaces it by plain writes.
     if step.call.writes_items() && session.env.program.takes_detours {
         return outcome;
     }

@@ -1,4 +1,7 @@
-//! The `wait_s` step of a case: lets time pass.
+//! The `wait_s` step of a case: lets time pass, by moving the service's clock or by sleeping.
+//!
+//! A wait may be for the *lag*: the time until the present becomes restorable by point-in-time recovery, which is five
+//! minutes on DynamoDB. On a real clock, such a wait ends early if the service has no lag.
 
 use std::time::Duration;
 
@@ -51,8 +54,8 @@ pub async fn run_wait(session: &mut Session<'_>, step: &WaitStep) -> Result<(), 
     }
 }
 
-/// Ends a case that would sleep only to find that it has no time for the service's lag. The first seconds of this wait
-/// measure the lag, and are returned.
+/// Ends a case as unsupported now if a later wait for the lag would exceed `--max-wait`, so that it does not sleep in
+/// vain. Measuring the lag uses the first seconds of this wait; returns how many.
 async fn stop_if_lag_is_too_long(session: &Session<'_>, seconds: f64) -> Result<f64, Stop> {
     let env = session.env;
     let has_time_for_lag =

@@ -29,15 +29,16 @@ const JOB_AGE_S_MAX: f64 = 80.0 * 86_400.0;
 /// A restart takes less than this.
 const RESTART_S_MAX: f64 = 600.0;
 
+/// A description from before the restart, which has to be the same afterwards.
 pub struct KeptDescription {
-    /// Among the requests of the step.
+    /// The index of its request among those in the step's `keeps`.
     position: usize,
     request: Request,
     /// `None` if its subject is not found.
     content: Option<Value>,
 }
 
-/// The descriptions that would stay the same without a restart.
+/// Sends the requests in `keeps`, and returns the descriptions that would stay the same without a restart.
 pub async fn read(session: &mut Session<'_>, keeps: &[Value]) -> Result<Vec<KeptDescription>, Stop> {
     let mut descriptions = Vec::new();
     let reads = Vec::from_iter(keeps.iter().flat_map(|it| it.fields("")));
@@ -60,7 +61,7 @@ pub async fn read(session: &mut Session<'_>, keeps: &[Value]) -> Result<Vec<Kept
     Ok(descriptions)
 }
 
-/// A service may remove what has expired when it starts.
+/// Whether the described backup or job may expire before the restart is over. The service may then remove it.
 fn may_expire(answer: &Answer, now_s: f64) -> bool {
     let ends = [
         ("/BackupDescription/BackupDetails/BackupExpiryDateTime", 0.0),
@@ -80,7 +81,7 @@ fn content(answer: &Answer) -> Option<Value> {
     answer.json.as_ref().map(normalised)
 }
 
-/// Without volatile fields, the order of lists, or the difference between an empty value and none.
+/// Removes volatile and empty fields and sorts lists, so that equivalent descriptions are equal.
 fn normalised(value: &Value) -> Value {
     let is_empty = |it: &Value| match it {
         Value::Array(list) => list.is_empty(),
@@ -103,7 +104,8 @@ fn normalised(value: &Value) -> Value {
     }
 }
 
-/// The path to the first difference, with both values. It ends at a list, and a time may have lost its fraction.
+/// The JSON path to the first difference, with both values. The path does not lead into lists. Numbers that differ by
+/// less than 1 are equal, because a timestamp may have lost its fraction.
 fn difference<'v>(before: &'v Value, after: &'v Value) -> Option<(Vec<&'v str>, &'v Value, &'v Value)> {
     let is_same = match (before, after) {
         (Value::Object(_), Value::Object(_) | Value::Null) | (Value::Null, Value::Object(_)) => {

@@ -1,5 +1,7 @@
-//! A restart while a job is in progress. The job may complete, fail or vanish, but has to end. Unless it completes, it
-//! is started again.
+//! Restarts the service while a job, such as a restore or an export, is in progress.
+//!
+//! Afterwards the job may complete, fail or vanish, but must not stay in progress. Unless it completes, its request is
+//! sent again, so that later steps get the result that they expect.
 
 use std::time::Duration;
 
@@ -26,7 +28,8 @@ use crate::run::observe::poll::Poll;
 use crate::run::observe::session::Session;
 use crate::run::steps::table::wait_for_table_status;
 
-/// The time allowed for a job, before its overtime: the rest of `--max-wait`, and four hours of a movable clock.
+/// The time allowed for a job, in seconds. A job that is still in progress then gets *overtime*: the rest of
+/// `--max-wait`, and four hours of a movable clock.
 pub const WITHIN_S: f64 = 60.0;
 
 const PROGRESS_WAIT_MAX: Duration = Duration::from_secs(3);
@@ -47,6 +50,7 @@ fn describe_table(name: &str) -> Request {
     Request::of(DescribeTable, &json!({ "TableName": name }))
 }
 
+/// Sends `request`, restarts the service, and returns the response for the job that later steps are to use.
 pub async fn interrupt(session: &mut Session<'_>, shutdown: Shutdown, request: &Request) -> Result<Answer, Stop> {
     let operation = request.operation;
     let table = request.input().new_or_named_table().unwrap_or_default();
@@ -90,8 +94,8 @@ pub async fn interrupt(session: &mut Session<'_>, shutdown: Shutdown, request: &
     })
 }
 
-/// Waits in real time until a large import is well under way, or has ended. One that only a moved clock advances never
-/// is.
+/// Waits in real time until a large import is well under way, or has ended. An import that advances only when the clock
+/// is moved does neither, so the wait is limited.
 async fn await_progress(session: &mut Session<'_>, describe: &Request) -> Result<(), Stop> {
     let line_counts = session.env.program.steps.iter().filter_map(|it| match it {
         Action::Put(put) => put.lines.as_ref().map(Vec::len),

@@ -1,5 +1,5 @@
-//! A restart under writes. Those that were acknowledged have to be there, and the others whole or not at all. Indexes
-//! match their table.
+//! Restarts the service while several clients are writing to a table. Afterwards every acknowledged write has to be
+//! there, every other write has to be applied in full or not at all, and the indexes have to match the table.
 //!
 //! Each write has new keys: item `n` has that number in every attribute of the table's keys and indexes. The service
 //! stops after a number of responses, not after a time, so that writes are in flight on a machine of any speed.
@@ -29,7 +29,7 @@ use crate::run::observe::session::Session;
 const CLIENTS: usize = 16;
 /// The service is stopped after so many responses.
 const RESPONSES_BEFORE_STOP: usize = 100;
-/// A service that stops cleanly may go on serving its open connections.
+/// Ends the load in any case, because a service that stops cleanly may go on serving its open connections.
 const WRITES_MAX: usize = 300;
 
 pub struct LoadWrites {

@@ -1,4 +1,7 @@
-//! A fault of the network, and the retry of the same request.
+//! Injects a network fault into one request, and retries that request as a client would.
+//!
+//! The request is lost, duplicated or disconnected, or its response is lost. The service must not crash, and a retry
+//! with the same client token must not start a second export or import.
 
 use std::time::{Duration, Instant};
 
@@ -67,7 +70,8 @@ pub async fn retry(session: &mut Session<'_>, fault: Fault, request: &Request) -
     })
 }
 
-/// Once an import has ended, its own table may be in the way of its retry. Later steps need its ARN.
+/// Finds the import that the first copy of `request` has started, because later steps need its ARN. The retry may have
+/// been rejected because that import has already created the table.
 async fn find_import(session: &mut Session<'_>, request: &Request) -> Result<Answer, Stop> {
     let name = json!({ "TableName": request.created_table() });
     let table = session.call(DescribeTable, &name).await?;
@@ -103,8 +107,8 @@ async fn cut(session: &mut Session<'_>, request: &Request, cut: Cut) -> Result<(
     check_listens(session).await
 }
 
-/// The runner's own requests would wait until a service that has crashed is started again. Only a refused connection
-/// shows a crash: a service may close any that is idle.
+/// Fails if the service has crashed. This calls the service directly, because the runner's usual requests would wait
+/// for it to be started again. Only a refused connection proves a crash: a service may close any idle connection.
 async fn check_listens(session: &mut Session<'_>) -> Result<(), Stop> {
     let listing = Request::of(ListTables, &json!({ "Limit": 1 }));
     let send = || session.env.service.call(&listing);

@@ -1,4 +1,7 @@
-//! Stops the service and starts it again. No table may be lost.
+//! The `$restart` step: stops the service, starts it again, and checks that its tables still exist.
+//!
+//! The step may also name [descriptions](super::descriptions) that must not change, and a [load](super::load) of writes
+//! that runs during the stop.
 
 use lookback_case_format::program::Restart;
 use lookback_client::Caller;

@@ -1,8 +1,10 @@
-//! Judges an earlier page of a listing. It may lack any entry, because each was absent once, and may have entries that
-//! have left since.
+//! Checks a page of a listing that a poll has [passed over](super), against the page that the same request returned
+//! last.
 //!
-//! It may not exceed its limit, have an entry that its request excludes, or describe a backup or a job in a way that is
-//! [impossible](super::members) beside the later page. What the later page does as well is for its step to judge.
+//! The earlier page may lack any entry, because each entry was absent once, and may have entries that were removed
+//! since. It must not exceed its limit, have an entry that its request excludes, or describe a backup or a job in a way
+//! that is [impossible](super::members) given the later page. A defect that the later page has too is left for the step
+//! to report.
 
 use lookback_client::Input;
 use lookback_client::Operation::{self, ListBackups, ListContributorInsights, ListExports, ListImports, ListTables};
@@ -15,10 +17,10 @@ use serde_json::Value;
 use super::members::Comparison;
 use super::states::History;
 
-/// A service may cut the fraction off a bound of time.
+/// A service may drop the fractional seconds of a time bound in a request.
 const FRACTION_S_MAX: f64 = 0.999;
 
-/// The cursors that name the last entry of their page. Any other may differ in each response.
+/// The cursors that name the last entry of their page. Other cursors are opaque, and may differ in each response.
 const NAMING_CURSORS: [&str; 2] = ["/LastEvaluatedBackupArn", "/LastEvaluatedTableName"];
 
 pub(super) struct Listing {
@@ -91,7 +93,7 @@ impl Listing {
     ) -> Option<Finding> {
         let member = self.arn?;
         let arn = entry.text(member);
-        // Other programs and clients do with theirs what they like.
+        // The entry belongs to another case or client, which may change it at any time.
         if arn.is_some_and(|it| !it.contains(history.prefix)) {
             return None;
         }
@@ -100,7 +102,8 @@ impl Listing {
         if let Some(later) = later_entries.iter().find(|it| has_arn_of(it, entry)) {
             return compare(later).of_one_state(pointer);
         }
-        // An entry with an ARN that nothing explains is a wrong one of the later page, if only that differs.
+        // The later page lacks this ARN. If no response has announced the ARN either, and a new entry of the later page
+        // is otherwise identical, both are the same entry, and its earlier ARN was wrong.
         let without_arn = |entry: &Value| {
             let mut rest = entry.clone();
             rest.unset(member);
@@ -126,8 +129,8 @@ impl Listing {
         let other_type = entry.text("BackupType").filter(|it| *it != wanted_type);
         let created_s = entry.at("BackupCreationDateTime").as_f64();
         let after_s = |bound| Some(created_s? - input.at(bound).as_f64()?);
-        // The ARN of no backup stands for a position (LIST-BACKUPS-015). Where that of a backup stands is for the
-        // service to say.
+        // A start ARN that names no backup stands for a position in the order of ARNs (LIST-BACKUPS-015). For the ARN
+        // of a real backup the service decides the order, so only that backup itself is ruled out.
         let is_before_start = |(arn, start): (&str, &str)| {
             let is_invented = history.is_unannounced(start) && table_name(arn) == table_name(start);
             arn == start || (is_invented && arn < start)

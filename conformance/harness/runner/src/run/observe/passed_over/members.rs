@@ -1,5 +1,5 @@
-//! Compares an earlier description with a later one, member by member. The row of each in `corpus/api/fields.txt` says
-//! how it may change.
+//! Compares two descriptions of one table, backup or job from the same poll, member by member (a *member* is a JSON
+//! field). `corpus/api/fields.txt` has a row for each member, whose class says how its value may change:
 //!
 //! | class | the earlier value is |
 //! | --- | --- |
@@ -9,8 +9,8 @@
 //! | `near`, `past` | not after the later one |
 //! | any other | anything |
 //!
-//! Each member may be of another state. While either description shows work in progress, only statuses, ids and ARNs
-//! are compared.
+//! The values that a table has had come from a [replay on the reference model](super::states), and each member may show
+//! a different state. While either description shows work in progress, only statuses, ids and ARNs are compared.
 
 use std::collections::BTreeSet;
 
@@ -26,7 +26,7 @@ use serde_json::Value;
 
 use super::states::History;
 
-/// By how much two responses may differ in the same time.
+/// By how many seconds the same timestamp may differ between two responses.
 const TIME_TOLERANCE_S: f64 = 1.0;
 
 /// The members that identify an element of a list, whose order is not promised.
@@ -38,7 +38,7 @@ const STATUSES_OF_RECOVERY: [&str; 3] = ["BackupStatus", "ExportStatus", "Import
 #[derive(Clone, Copy)]
 pub(super) struct Comparison<'c> {
     operation: Operation,
-    /// Whose rows apply.
+    /// Selects the rows of `fields.txt` that apply.
     topic: Topic,
     earlier: &'c Value,
     later: &'c Value,
@@ -53,7 +53,7 @@ struct Member<'m> {
     name: &'m str,
     earlier: Option<&'m Value>,
     later: Option<&'m Value>,
-    /// What the model has had there. Empty if the subject has only one state.
+    /// The member's value in each state of the replay. Empty if the described resource has only one state.
     states: Vec<Option<&'m Value>>,
 }
 
@@ -150,9 +150,9 @@ impl<'c> Comparison<'c> {
             self.of_member(&Member {
                 pointer: child(&list.pointer, &index.to_string()),
                 name: "",
-                earlier: namesake(list.earlier, element),
-                later: namesake(list.later, element),
-                states: list.states.iter().map(|it| namesake(*it, element)).collect(),
+                earlier: counterpart(list.earlier, element),
+                later: counterpart(list.later, element),
+                states: list.states.iter().map(|it| counterpart(*it, element)).collect(),
             })
         })
     }
@@ -206,7 +206,7 @@ impl<'c> Comparison<'c> {
         let mut statuses = member.states.iter().flatten().map(|it| it.as_str());
         let may_be_at_work = match member.name {
             "TableStatus" | "IndexStatus" => is_pending(status),
-            // That of the encryption or the warm throughput (records 10.22, 20.14).
+            // The status of the encryption or the warm throughput (records 10.22, 20.14).
             "Status" => status == Some("UPDATING"),
             // The model changes some settings at once, such as TTL.
             _ => is_pending(status) && member.has_changed() && !statuses.any(is_pending),
@@ -216,7 +216,7 @@ impl<'c> Comparison<'c> {
 }
 
 impl Member<'_> {
-    /// Whether the model has had more than one value here, of which its absence is one.
+    /// Whether the model has had more than one value here, counting absence as a value.
     fn has_changed(&self) -> bool {
         self.states.iter().any(|it| Some(it) != self.states.first())
     }
@@ -230,7 +230,8 @@ impl Member<'_> {
 
     fn has_had(&self, value: &Value) -> bool {
         let is_state = |value| self.states.iter().flatten().any(|it| is_equal(it, value));
-        // A service may write a value in its own way, as it does a policy. The model's values then say nothing.
+        // A service may format a value in its own way, such as a resource policy. The model's values then prove
+        // nothing.
         let is_unlike_model = self.later.is_some_and(|it| !is_state(it));
         self.later.is_some_and(|it| is_equal(it, value))
             || is_state(value)
@@ -253,7 +254,7 @@ fn field<'v>(outer: Option<&'v Value>, name: &str) -> Option<&'v Value> {
 }
 
 /// The element of a list that stands for the same thing as `element`.
-fn namesake<'v>(list: Option<&'v Value>, element: &Value) -> Option<&'v Value> {
+fn counterpart<'v>(list: Option<&'v Value>, element: &Value) -> Option<&'v Value> {
     let mut all = elements(list?).iter();
     all.find(|it| identity(it) == identity(element))
 }

@@ -1,7 +1,8 @@
-//! Finds the states that a table has had, as [`lookback_differential_fields::stale`] does for items: a new model
-//! replays its changes, and is read after each.
+//! Computes the descriptions that a table may have had, so that the intermediate responses of a poll can be checked.
 //!
-//! That model takes the longest time for everything, so that it also shows the states in between.
+//! A fresh reference model replays the changes that the case has made to the table, and is read several times after
+//! each. That model is as slow as allowed, so that it also shows states such as UPDATING.
+//! [`lookback_differential_fields::stale`] does the same for items.
 
 use std::time::Duration;
 
@@ -23,7 +24,7 @@ use crate::run::Answer;
 /// again.
 const PAUSES_S: [u64; 6] = [0, 2, 5, 20, 120, 3_600];
 
-/// The operations whose table is a copy.
+/// The operations that create a *copy*: a restored or imported table.
 const COPYING: [Operation; 3] = [RestoreTableFromBackup, RestoreTableToPointInTime, ImportTable];
 
 /// A request that the service has accepted, and that may have changed something other than items.
@@ -47,7 +48,8 @@ impl Change {
         COPYING.contains(&self.request.operation)
     }
 
-    /// What the model gets in its place. A copy begins without tags, TTL and other such settings, like any new table.
+    /// The request that the model gets for this change. A restore or an import becomes a CreateTable, because a copy
+    /// begins without tags, TTL and other such settings, like any new table.
     fn for_model(&self) -> Request {
         if !self.makes_copy() {
             // Each service numbers the revisions of a policy in its own way.
@@ -71,7 +73,7 @@ pub(super) struct History<'h> {
     pub changes: &'h [Change],
     /// False if a change without a response may have taken effect too.
     pub is_complete: bool,
-    /// Begins the names of its tables.
+    /// The prefix of the program's table names.
     pub prefix: &'h str,
 }
 
@@ -95,7 +97,7 @@ impl History<'_> {
         !self.is_complete || requests.any(|it| it.operation == DeleteBackup)
     }
 
-    /// Whether an ARN names a table of the program, although no response to a change has had it.
+    /// Whether an ARN names a table of the program, although no response to a change has contained that ARN.
     pub fn is_unannounced(&self, arn: &str) -> bool {
         let mut announced = self.changes.iter().map(|it| it.arn.as_deref());
         self.is_complete && arn.contains(self.prefix) && !announced.any(|it| it == Some(arn))

@@ -1,8 +1,9 @@
-//! The steps `$rates`, which sends patterns of calls within the documented rates, and `$burst`, which exceeds one.
+//! The steps that test rate limits. `$rates` sends patterns of calls within the documented rates, which must not be
+//! throttled. `$burst` exceeds the rate of ListBackups, to see whether the service enforces it.
 //!
-//! A throttle in a pattern is *proved* if neither another case nor a jump of the clock can have caused it. Otherwise
-//! the pattern is sent again, with its seconds in real time too. If it stays throttled without proof, [it is
-//! judged](super) like a throttle of any step.
+//! A throttle in a pattern is *proved* to be a defect if neither another case nor a jump of the clock can have caused
+//! it. Otherwise the pattern is sent again, and its pauses then also pass in real time. If it stays throttled without
+//! proof, [it is judged](super) like a throttle of any other step.
 
 use lookback_case_format::case::CallStep;
 use lookback_case_format::case::generated::{BURST, RATES};
@@ -24,8 +25,8 @@ use crate::run::observe::session::Session;
 /// it is over in half that time.
 const BURST_S: u16 = 6;
 const BURST_OPERATION: Operation = ListBackups;
-/// For so many seconds, calls are sent again whose throttle other cases may have caused. A run alone has to wait for
-/// all of those.
+/// For how many seconds throttled calls are repeated if other cases may have caused the throttle. The alternative, a
+/// paced run, has to wait until all other cases have ended.
 const RETRIES_S_MAX: f64 = 30.0;
 
 /// What a burst has shown.
@@ -82,7 +83,8 @@ impl PatternSender<'_, '_> {
             return Ok(None);
         };
         self.waits_in_real_time = self.session.env.may_need_real_time();
-        // A limit of a day or a total may be used up, and a repetition of the pattern may not reach it again.
+        // Try a single call first. The service may have a daily or total limit that is now used up, which a repetition
+        // of the pattern might not reach again.
         let one_call = RatePattern::of_beat(Beat {
             rounds: 1,
             calls: vec![SameCalls::new(throttle.operation, throttle.input.clone(), 1)],
@@ -222,7 +224,7 @@ impl PatternSender<'_, '_> {
     }
 }
 
-/// What has happened in the pattern with this name, as a reason of the row of the rates.
+/// Describes a throttle in the pattern `name`, for the row about rate limits in the report of promises.
 fn summary(throttle: &Throttle, name: &str, is_lasting: bool) -> String {
     let operation = throttle.operation;
     let rate = judged_rate(operation).unwrap_or_default();

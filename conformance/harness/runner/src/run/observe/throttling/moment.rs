@@ -1,4 +1,5 @@
-//! Waits for a rate limit, which a service may measure by its movable clock or in real time.
+//! Measures pauses between rate-limited calls on two clocks, because a service may count calls by its movable clock or
+//! in real time.
 
 use std::time::Duration;
 

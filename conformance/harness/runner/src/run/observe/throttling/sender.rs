@@ -1,8 +1,8 @@
 //! Sends a [pattern](RatePattern) of calls without retries, and finds the calls that are rejected for a limit.
 //!
-//! A call waits until a second has passed since the response to the call that is a second's worth of calls before it.
-//! However slow the machine is, the service then never gets more calls in a second than documented, except from a beat
-//! that is meant to exceed them.
+//! A pattern is a series of *beats*: groups of calls that are sent together. At a rate of 10 calls a second, call 11
+//! waits until a second after the response to call 1. However slow the machine is, the service then never gets more
+//! calls in a second than documented, except from a beat that is meant to exceed the rate.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -71,7 +71,7 @@ impl Throttle {
     }
 }
 
-/// What the calls with one request have got.
+/// The outcomes of all calls with the same request.
 #[derive(Default)]
 pub(super) struct RateTally {
     sent_count: usize,
@@ -111,9 +111,9 @@ fn is_limit(answer: &Answer) -> bool {
     is_rate_error(answer) || answer.error() == Some(QUOTA_ERROR)
 }
 
-/// The room that the latest calls of one operation take: each until so many seconds after its response. The newest is
-/// first.
-type TakenRoom = VecDeque<(Moment, f64)>;
+/// The latest calls of one operation, newest first: when each was answered, and for how many seconds after that it
+/// counts against the rate.
+type RecentCalls = VecDeque<(Moment, f64)>;
 
 pub(super) struct PatternSender<'l, 'a> {
     pub session: &'l mut Session<'a>,
@@ -122,7 +122,7 @@ pub(super) struct PatternSender<'l, 'a> {
     created_count: usize,
     /// The ARNs of the backups that are there to be deleted.
     backups: VecDeque<Value>,
-    /// It is deleted again when there is no other, because a rejected request counts towards the rate too.
+    /// This backup is deleted again when `backups` is empty, because a rejected request counts towards the rate too.
     last_deleted: Option<Value>,
 }
 
@@ -141,7 +141,7 @@ impl<'l, 'a> PatternSender<'l, 'a> {
             began.wait_on_service(env, left_s).await?;
             began = Moment::now(env).await?;
         }
-        let mut taken = LIMITED.map(|it| (it, TakenRoom::new()));
+        let mut taken = LIMITED.map(|it| (it, RecentCalls::new()));
         let mut tallies: BTreeMap<(&str, String), RateTally> = BTreeMap::new();
         let beats = pattern.beats.iter();
         for beat in beats.flat_map(|it| std::iter::repeat_n(it, it.rounds.into())) {
@@ -172,7 +172,7 @@ impl<'l, 'a> PatternSender<'l, 'a> {
         Ok(most_telling(rejections))
     }
 
-    async fn wait_for_room(&self, beat: &Beat, operation: Operation, taken: &TakenRoom) -> Result<(), Stop> {
+    async fn wait_for_room(&self, beat: &Beat, operation: Operation, taken: &RecentCalls) -> Result<(), Stop> {
         let count = beat.count_of(operation);
         let rate = usize::from(judged_rate(operation).unwrap_or_default());
         match taken.get(rate.saturating_sub(count)).filter(|_| count > 0) {

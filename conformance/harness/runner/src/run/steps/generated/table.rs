@@ -66,8 +66,9 @@ pub async fn check_table(
         let blames = blames(session, BlamedRead::Table(table), &compared, Some(&items)).await;
         blamed.push((compared, blames));
     }
-    // Where the Scan is wrong, the other reads would only repeat its differences. If those are the live table's, or
-    // beside a baseline, they have to agree with the Scan.
+    // If the Scan is wrong, the other reads would only repeat its differences, so they are skipped. The exceptions are
+    // differences that the live table already had, and the policy to make every check. The scanned items then become
+    // the expected ones, and the other reads have to agree with the Scan.
     let are_inherited = blamed.iter().all(|(compared, blames)| {
         let reads_on = session.env.policy().makes_every_check && !compared.shows_nothing();
         (reads_on || blames.iter().all(|it| it.is_live_table())) && adopt(&compared.wrongs, schema, &mut contents)
@@ -80,7 +81,7 @@ pub async fn check_table(
             let data = (schema, &contents);
             match read_again(session, table, data, &wrong_keys, look, index_within_s).await {
                 Ok(found) => blamed.extend(found),
-                // A way of reading that the service does not offer says nothing about a path.
+                // A way of reading that the service does not offer says nothing about a recovery path.
                 Err(Stop::Unsupported(_)) if session.tracker().is_some() => {}
                 Err(Stop::Indeterminate(_)) if !blamed.is_empty() => break,
                 Err(stop) => return Err(stop),
@@ -91,7 +92,7 @@ pub async fn check_table(
             }
         }
     }
-    // What is the path's fault leads the report.
+    // Wrong items that a recovery path has caused come first in the report.
     blamed.sort_by_key(|(_, blames)| blames.iter().min().copied());
     let Some((first, blames)) = blamed.first() else {
         return Ok(());
@@ -105,7 +106,8 @@ pub async fn check_table(
     Err(session.fail(findings.collect()))
 }
 
-/// Reads a table in one more way and, if that goes wrong, a live table too.
+/// Reads a table in one more way. If items are wrong, repeats the read on live tables (*stand-ins*), to see whether the
+/// restore or import has caused that.
 async fn read_again(
     session: &mut Session<'_>,
     table: &str,

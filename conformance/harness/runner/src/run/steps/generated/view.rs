@@ -31,7 +31,7 @@ const SMALL_PAGE_ITEMS: usize = 97;
 /// The comparisons that were made.
 type Comparisons = Result<Vec<ComparedItems>, Stop>;
 
-/// The reads that follow a Scan.
+/// The further ways of reading a table, which are tried after its Scan.
 #[derive(Clone, Copy)]
 pub(super) enum Look<'a> {
     Keys,

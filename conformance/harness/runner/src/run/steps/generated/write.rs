@@ -88,8 +88,8 @@ async fn arn_of_table(session: &mut Session<'_>, table: &str) -> Result<String, 
     }
 }
 
-/// Whether a write that has just succeeded fails with the opposite condition. If not, it only has the same effect
-/// again.
+/// Whether a write that has just succeeded fails with its condition negated, which shows that the service evaluates
+/// conditions. Otherwise the write is applied again, which changes nothing.
 async fn rejects_opposite_condition(session: &mut Session<'_>, write: &Write, mut body: Value) -> Result<bool, Stop> {
     let Some(Value::String(condition)) = body.get_mut("ConditionExpression") else {
         return Ok(false);
@@ -174,15 +174,15 @@ impl RoundProgress {
             let single = write.effects.first().cloned().map(Write::single);
             single.is_none_or(|it| it.body(&self.schema, "") == write.body(&self.schema, ""))
         };
-        // A round that repeats a transaction, without effects, is about nothing else.
+        // A transaction without effects repeats an earlier one. Its round tests only that, so it has no fallback.
         let is_transaction = Operation::from(write.operation) == TransactWriteItems && !write.effects.is_empty();
         let is_expected = match sent {
             // A service that lacks a way of writing can still be tested with the others.
             Err(Stop::Unsupported(_)) if is_transaction || (takes_detours && !is_plain(write)) => !is_valid,
             sent => sent?,
         };
-        // One item that the service rejects must not keep the other 24 from being checked, nor one way of writing a
-        // path.
+        // A rejected write is retried item by item. One bad item must not keep the other 24 of a batch from being
+        // checked, and one rejected way of writing must not keep a recovery path from being checked.
         let has_detour = || Operation::from(write.operation) == BatchWriteItem || (takes_detours && !is_plain(write));
         if is_expected || !is_valid || !has_detour() {
             self.record(write, is_expected);
@@ -246,7 +246,8 @@ impl RoundProgress {
             found_checksum: None,
         });
         let failure = session.fail(vec![Finding::new(Place::Error, wanted, (&answer).into())]);
-        // Other operations may mean the item by this error, which must not keep a path from being judged.
+        // From operations other than PutItem, this error may mean a missing item. That must not end a case with a
+        // recovery path.
         let table_is_gone = Operation::from(write.operation) == PutItem || session.tracker().is_none();
         if table_is_gone && answer.error() == Some("ResourceNotFoundException") {
             return Err(failure);
