@@ -6,7 +6,7 @@
 //! | --- | --- |
 //! | `title` | says in one sentence what was seen |
 //! | `sides` | words what was expected, and what came |
-//! | `told` | keeps the calls that the journal has found relevant |
+//! | `told` | keeps the calls of the run that may explain the finding |
 //! | `calls` | chooses the events among them, by the key of the wrong item (`keys`) |
 //! | `clock` | converts timestamps to the times of the failure report |
 //! | `file` | finds the line of that item in an imported or exported file |

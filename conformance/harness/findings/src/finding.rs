@@ -1,7 +1,12 @@
-//! What a case has found, as data.
+//! A [`Finding`] is one difference from what a case expects, or one check that could not be made. For example: at step
+//! 3, the field `/Table/TableStatus` should be `ACTIVE`, and is `CREATING`.
 //!
-//! The terminal, the page and the JSON report show a [`Finding`] through [`crate::words`]. Expectations identify it by
-//! its fields.
+//! The terminal, the HTML page and the JSON report show a finding through [`crate::words`]. *Expectations*, a user's
+//! file of known failures, identify it by its fields.
+//!
+//! Wrong items are blamed on a *recovery path* (a kind of backup, restore, export or import), or on the *live table*
+//! that the case has written to. A *source scan*, a scan of that table before the backup or export, decides between
+//! them. *Listed* items are written out in the case, and *generated* ones come from a dataset.
 
 mod assertion;
 mod checksum;
@@ -97,7 +102,7 @@ pub struct Finding {
     pub reason_kind: ReasonKind,
 }
 
-/// What tells apart the reads of one step that have the same [`Read`].
+/// Distinguishes the reads of one step that have the same [`Read`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Aspect {
     #[default]
@@ -107,9 +112,9 @@ pub enum Aspect {
     /// A Query of a local index that asks for all attributes, forwards and backwards.
     AllAttributes,
     AllAttributesBackwards,
-    /// A Scan of the table that the step has given to a path.
+    /// A Scan of the source table of a backup, restore or export.
     Source,
-    /// A look at what a request has destroyed that had to be rejected.
+    /// A read that checks whether a request which had to be rejected has destroyed data.
     Aftermath,
 }
 
@@ -124,7 +129,7 @@ pub struct WrongPart {
     pub damage: Damage,
     pub wanted: Wanted,
     pub got: Got,
-    /// The [`checksum`] of the item or the attribute that came, because `got` may only describe it.
+    /// The [`checksum`] of the returned item or attribute, because `got` may only describe it.
     pub found_checksum: Option<String>,
 }
 
@@ -132,12 +137,12 @@ pub struct WrongPart {
 /// table is ACTIVE while it is still being filled.
 pub const EXACT_COUNT_MAX: u64 = 100;
 
-/// One of the items of a [`Finding`], which can be its example.
+/// One wrong item of a [`Finding`]. A report may choose it as the example that it shows.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WrongItem {
     /// Null if the read went wrong as a whole.
     pub key: serde_json::Value,
-    /// Of its key and its [`Mismatch`].
+    /// The checksum of its key and its [`Mismatch`].
     pub checksum: u32,
     pub wanted: Wanted,
     pub got: Got,
@@ -282,7 +287,7 @@ impl Blamed {
         matches!(self, Self::LiveTable | Self::MisansweredWrite)
     }
 
-    /// Who is blamed for wrong items.
+    /// The name of what is blamed for wrong items, for reports.
     pub fn culprit(self) -> &'static str {
         match self {
             Self::Path(path) => path.display_name(),
@@ -342,7 +347,7 @@ impl Finding {
         Self { step, kind, reason_kind: why.kind, ..Self::at("", Wanted::Items, Got::Words(why.text)) }
     }
 
-    /// The finding as a failure report tells it. See [`Self::plainer`].
+    /// The finding as a failure report describes it. See [`Self::plainer`].
     pub fn narrowed(&self) -> Cow<'_, Self> {
         let Some(inner) = &self.plainer else {
             return Cow::Borrowed(self);
@@ -387,7 +392,7 @@ impl Finding {
         }
     }
 
-    /// The path that is blamed.
+    /// The recovery path that is blamed.
     pub fn recovery_path(&self) -> Option<RecoveryPath> {
         self.blamed.path()
     }
@@ -398,7 +403,7 @@ impl Finding {
         self.tier() == Some(Tier::Data) && is_in_items && !self.got.is_error()
     }
 
-    /// Whether it is anything but a second way of reading generated items.
+    /// False only for a read of generated items other than the plain Scan of the table, such as a Query.
     pub fn is_of_scan(&self) -> bool {
         !matches!(&self.place, Place::Read(read) if *read != Read::default())
     }
@@ -409,7 +414,7 @@ impl Finding {
         matches!(self.step.kind, Call(_) | Pages(_) | GeneratedWrites | Preparation | Crash(_))
     }
 
-    /// Whether a relation between the fields of calls has led to it, and no step.
+    /// Whether it breaks a *relation*: a rule that all responses must satisfy, whatever their steps expect.
     pub fn is_broken_relation(&self) -> bool {
         self.step.index.is_none() && self.clause.is_some() && self.pointer().is_some()
     }

@@ -8,8 +8,8 @@ use lookback_files::limits::{Exceeded, OBJECT};
 /// The first bytes of every gzip file.
 pub const MAGIC: [u8; 2] = [0x1f, 0x8b];
 
-/// Decompresses gzip; returns other bytes unchanged. The inner error is damage of the object, and the outer one says
-/// nothing about whoever wrote it.
+/// Decompresses gzip; returns other bytes unchanged. The inner error means that the object is corrupt. The outer error
+/// means that it exceeds Lookback's own limits, which is no defect of the service.
 pub fn decompress(bytes: &[u8]) -> Result<io::Result<Vec<u8>>, Exceeded> {
     if !bytes.starts_with(&MAGIC) {
         return Ok(Ok(bytes.to_vec()));

@@ -6,7 +6,7 @@ use lookback_client::Answer;
 use lookback_files::json::{segment, unescaped};
 use serde_json::Value;
 
-/// Each `path` is the name of a field, or a JSON pointer, of which the empty one is the whole value.
+/// Lenient accessors. Each `path` is the name of a field, or a JSON pointer. The empty pointer is the whole value.
 pub trait Json {
     fn field(&self, path: &str) -> Option<&Value>;
 
@@ -37,7 +37,7 @@ pub trait Json {
         self.at(path).as_object().into_iter().flatten()
     }
 
-    /// Sets a field of an object. Null becomes one.
+    /// Sets a field of an object. Null is first turned into an object.
     fn set(&mut self, name: &str, value: impl Into<Value>)
     where
         Self: BorrowMut<Value>,
@@ -104,7 +104,8 @@ pub fn only_field(value: &Value) -> Option<(&str, &Value)> {
     fields.iter().next().map(|(name, inner)| (&**name, inner))
 }
 
-/// A field may also be named by a variable, as the tables in a response to BatchGetItem are.
+/// Whether a field of a pattern is an operator, such as `$regex`. `${name}` is a variable instead, as for the table
+/// names in a response to BatchGetItem.
 pub fn is_operator(name: &str) -> bool {
     name.starts_with('$') && !name.starts_with("${")
 }

@@ -1,8 +1,9 @@
-//! The times on which the runner, the state machine and the shrinker have to agree. All but one are in seconds.
+//! The safety margins and time limits that the runner, the program generator and the shrinker have to agree on.
 //!
-//! The reference model is exact where DynamoDB is not. A case is fair to DynamoDB only if it keeps these distances
-//! between a write and a step that captures the table's state. The guard, the checker and the reference model have
-//! their own constants, because they judge each other.
+//! The reference model is exact where DynamoDB is not. For example, a real backup may lack a write of the last minute.
+//! So a case has to keep these distances between a write and a step that captures the table's state, or it could fail a
+//! correct service. The guard, the checker and the reference model have their own constants, because they judge each
+//! other.
 
 pub const DAY_S: f64 = 86_400.0;
 

@@ -1,4 +1,4 @@
-//! Locks that outlive a panic, so that the other cases can still clean up.
+//! Locks a mutex even if a panic has poisoned it, so that the other cases can still clean up.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 

@@ -1,4 +1,4 @@
-//! The result of a case.
+//! The result of a case: its verdict (pass, fail, or not judged and why), its findings, and the checks that it made.
 
 pub mod check_log;
 pub mod coverage;
@@ -45,7 +45,7 @@ impl Verdict {
     pub const ALL: [Self; 6] =
         [Self::Pass, Self::Fail, Self::Unsupported, Self::Indeterminate, Self::Unspecified, Self::Pending];
 
-    /// What people read. The reason of a case tells why it was not judged.
+    /// The verdict as reports print it. The reason of a case says why it was not judged.
     pub fn label(self) -> &'static str {
         match self {
             Self::Unsupported | Self::Indeterminate | Self::Unspecified => NOT_JUDGED,
@@ -83,12 +83,12 @@ pub struct CaseResult {
     /// Real time that the case took, in seconds.
     pub took_s: f64,
     pub check_log: CheckLog,
-    /// The losses that its runs have seen, whatever has become of its verdict. No file keeps them.
+    /// The lost data that any attempt at the case has seen, even if a later attempt passed. No file keeps this list.
     pub losses: Vec<SeenLoss>,
 }
 
 impl CaseResult {
-    /// A reason that has a kind needs [`Self::ended`].
+    /// The reason gets the kind `Other`. For any other kind, use [`Self::ended`].
     pub fn new(id: &str, verdict: Verdict, reason: Option<String>) -> Self {
         Self {
             id: id.to_owned(),
@@ -161,7 +161,8 @@ impl CaseResult {
         }
     }
 
-    /// Whether wrong items are not judged, and no path is blamed anyway.
+    /// Whether some wrong items could not be blamed for lack of a scan of their source, and none blames a recovery
+    /// path.
     pub fn lacks_source_scans(&self) -> bool {
         let data = self.failure.iter().flat_map(Findings::counted);
         let blames = Vec::from_iter(data.filter(|it| it.shows_wrong_items()).map(|it| it.blamed));

@@ -1,6 +1,7 @@
 //! Findings in words, for people. Nothing reads these texts back, so any of them may change.
 //!
-//! Where the [`phrases`] of stored files read well, they are used. To say something else, add an arm here.
+//! The stable [`phrases`] of stored files are reused where they read well. To word something differently, add a match
+//! arm here, and leave the phrase as it is.
 
 use std::sync::LazyLock;
 

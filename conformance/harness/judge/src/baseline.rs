@@ -1,7 +1,8 @@
-//! Compares the runs of one case on two builds of a service.
+//! Compares the runs of one case on two builds of a service: the *baseline*, and the *change* that may have regressed.
 //!
-//! [`CheckedRun`] turns the [check log](lookback_findings::verdict::CheckLog) and the findings of a run into
-//! [`CheckResults`], which say what is worse.
+//! A *check* is one thing that a step judges, such as its response. [`CheckedRun`] turns the findings of a run and its
+//! [check log](lookback_findings::verdict::CheckLog) into [`CheckResults`]: for each check that ran, where it was
+//! wrong. For example, if both builds lose item `a` in a restore and only the change loses `b`, the regression is `b`.
 
 pub mod cause;
 pub mod harm;
@@ -27,12 +28,12 @@ pub use results::{CheckResults, CheckedResult, WorseResult};
 /// One thing that a run gets wrong.
 #[derive(Clone, Debug)]
 pub struct RunDefect {
-    /// What has found it, perhaps among others.
+    /// The finding that reports this defect, and perhaps others too.
     pub finding: Arc<Finding>,
     /// Its position among the parts of that finding, if it is one of them.
     part: Option<usize>,
-    /// What is at stake. That is data if its step has kept a job from returning any, and not if it only counts the
-    /// items of a page.
+    /// The severity. It is `Data` if the step has kept a job from returning its items, and `Behaviour` if only the size
+    /// of a page is wrong.
     tier: Tier,
 }
 
@@ -89,7 +90,7 @@ pub struct CheckedRun {
 /// Adds a finding to the result of its check.
 fn add_finding(checks: &mut BTreeMap<CheckId, CheckedResult<RunDefect>>, finding: &Finding, run: &CaseResult) {
     let check_log = &run.check_log;
-    // That a job has not returned its items is the defect of the step that has failed.
+    // If a job has not returned its items, the step that has failed already has a finding for that.
     if finding.kind == Kind::NotReturned {
         return;
     }
@@ -115,7 +116,7 @@ fn add_finding(checks: &mut BTreeMap<CheckId, CheckedResult<RunDefect>>, finding
     } else {
         return places::add(checked, &finding, tier, check_log, is_incidental);
     };
-    // A step that admits a loss is wrong as a whole.
+    // A step at which the case or its job has visibly failed (it *admits* a loss) is wrong as a whole.
     checked.admitted = checked.admitted.max(admitted);
     let part = None;
     checked.add(Vec::new(), BaselineRow::Field, tier, RunDefect { finding, part, tier });
@@ -125,7 +126,7 @@ fn add_finding(checks: &mut BTreeMap<CheckId, CheckedResult<RunDefect>>, finding
 fn checks_of(run: &CaseResult) -> BTreeMap<CheckId, CheckedResult<RunDefect>> {
     let check_log = &run.check_log;
     let mut checks = BTreeMap::new();
-    // A run that has come to its end and has no verdict, such as by a clock that stood, has withdrawn all its results.
+    // A run that has finished without a verdict, for example because the service's clock stood still, has no results.
     if run.verdict == Verdict::Indeterminate && check_log.ending.is_none() {
         return checks;
     }
@@ -161,8 +162,8 @@ impl CheckedRun {
         Self { run, results }
     }
 
-    /// Whether this run has not got the data of a `loss` either: the same check is wrong in its data, or a recovery on
-    /// the same path has returned nothing.
+    /// Whether this run has the other run's `loss` too: the same check has wrong data, or a recovery of the same kind
+    /// has returned nothing.
     pub fn has_lost_too(&self, loss: &SeenLoss) -> bool {
         let checked = self.results.checks.get(&CheckId::of(&loss.finding));
         let mut findings = self.run.failure.iter().flat_map(Findings::counted);
@@ -173,7 +174,7 @@ impl CheckedRun {
             })
     }
 
-    /// Whether the run has ended for no defect that it has shown, and not by mere latency.
+    /// Whether the run has stopped early or has no results, and neither a reported defect nor mere latency explains it.
     pub fn is_unfinished(&self) -> bool {
         let is_wrong = |position: &String| {
             let checked = self.results.checks.get(&CheckId::of_step(position));
@@ -195,19 +196,19 @@ impl CheckedRun {
 
     /// Whether the run is unfinished, and lacks results that the other has.
     pub fn is_behind(&self, other: &Self) -> bool {
-        // A repair may reject a step on the way to a behaviour that neither build has.
+        // A repaired build may reject a step that only sets up a behaviour which the other build gets wrong anyway.
         let loses_nothing =
             self.run.check_log.ending == Some(RunEnding::PreconditionUnmet) && !other.is_right_beyond(self);
         self.is_unfinished() && !loses_nothing && !self.results.has_come_as_far_as(&other.results)
     }
 
-    /// Whether it has come to its end, and behaves right in all that the other run has not reached.
+    /// Whether this run has finished, and is right in every check that the `other` run has not reached.
     fn is_right_beyond(&self, other: &Self) -> bool {
         let differences = self.results.differences(&other.results, Tier::Behaviour);
         self.run.check_log.ending.is_none() && differences.iter().all(|it| it.other.is_some())
     }
 
-    /// Whether a time-out, a throttle or the like has kept it from results. A crash is a result.
+    /// Whether a time-out, a throttle or the like has left the run without results. A crash counts as a result.
     pub fn was_unavailable(&self) -> bool {
         self.is_indeterminate() && self.run.check_log.calls.fatal.is_none()
     }

@@ -1,17 +1,20 @@
-//! Decides whose fault a wrong item is, from the case and its [tracker](crate::tracker) alone.
+//! Decides whose fault a wrong item is, using only the case and its [table tracker](crate::tracker).
 //!
-//! An item is a path's fault if it differs from what the case expects *and* from the source scan: what the table showed
-//! before the path got it. It is the live table's if the source scan has that very item wrong in the same way. Without
-//! such evidence it is [not judged](Blamed::Unjudged). Evidence that can still be had is returned as a
-//! [`Lack`](crate::tracker::readings::Lack).
+//! Suppose that a restored table lacks an item. The *source scan*, a scan of the original table before the backup,
+//! decides. If the scan has the item, the *recovery path* (the backup, restore, export or import) has lost it. If the
+//! scan lacks it too, the fault lies with the *live table*, the ordinary table that the case has written to.
 //!
-//! | what came back | its source scan | decided in |
+//! Without such evidence the item is [not judged](Blamed::Unjudged). If the runner can still get the evidence, it is
+//! asked to, by a [`Lack`](crate::tracker::readings::Lack). A *twin* is a new table on which the same writes are
+//! replayed.
+//!
+//! | what came back | what it is compared with | decided in |
 //! | --- | --- | --- |
 //! | a restored table, an export, the import of an export | the source table; for a period, at both ends | [`trace`] |
 //! | an import of uploaded files, a copy that was written to | a twin | [`trace`] |
 //! | an index, a Query, a lookup | the same read of a twin | [`reads`] |
 //! | an export that has to match a pattern, or an earlier read | none: the live table has to be right | [`indirect`] |
-//! | a table, after a path has had it, or after a wait or a removal | the same table before | [`source`] |
+//! | a table, after its backup or export, a wait or a deletion | the same table before | [`source`] |
 //!
 //! [`live`] judges the source scans themselves. [`strength`] finds the clause that a finding breaks, and how well that
 //! is supported.
@@ -35,7 +38,7 @@ use serde_json::Value;
 use crate::judge::wrong::ComparedItems;
 use crate::tracker::{State, TableTracker};
 
-/// The blame for an item that is wrong in a table whose writes are the cause.
+/// The blame for an item that ordinary writes, and no recovery path, have left wrong.
 fn of_live_table(tracker: &TableTracker, state: State, key: &Value) -> Blamed {
     match tracker.is_misanswered(state, key) {
         true => Blamed::MisansweredWrite,
@@ -43,8 +46,8 @@ fn of_live_table(tracker: &TableTracker, state: State, key: &Value) -> Blamed {
     }
 }
 
-/// Whether every attribute in which `found` differs from `expected` is as `live` has it. One that both have in excess
-/// may have any value, as a timestamp does.
+/// Whether the `live` item explains the `found` one: it has the same value in every attribute that `found` has wrong.
+/// An unexpected attribute that both have may differ in value, as a timestamp would.
 fn explains(expected: Option<&Value>, found: Option<&Value>, live: Option<&Value>) -> bool {
     let Some((found, live)) = found.zip(live) else {
         return are_equal(found, live);
@@ -55,8 +58,8 @@ fn explains(expected: Option<&Value>, found: Option<&Value>, live: Option<&Value
     })
 }
 
-/// The findings of a comparison at a step. If the live table has shown none of the items either, the path was not
-/// judged.
+/// The findings of a comparison at a step. If neither the read nor the live table has returned any expected item, a
+/// further finding says that the recovery path was not judged.
 pub fn findings(step: StepId, compared: &ComparedItems, blames: &[Blamed], insight: Option<Insight>) -> Vec<Finding> {
     let mut findings = compared.findings(blames);
     if let Some(first) = findings.first_mut() {
@@ -76,8 +79,8 @@ pub fn findings(step: StepId, compared: &ComparedItems, blames: &[Blamed], insig
     findings
 }
 
-/// Names the path by which the items of a step came, within the top-level step `index`, in the findings that are that
-/// path's fault. Where they came by none, there is nothing to choose between.
+/// Replaces `Blamed::Step` by the recovery path through which the items of `step` came. `index` is its top-level step.
+/// If the items came through no recovery path, only the step can be at fault, so `Unjudged` becomes `Step`.
 pub fn name_path(program: &Program, index: usize, step: &Action, findings: &mut Findings) {
     let is_data = findings.tier() == Tier::Data;
     let path = recovery_paths::of_compared_items(program, index, step);
@@ -91,8 +94,8 @@ pub fn name_path(program: &Program, index: usize, step: &Action, findings: &mut 
     }
 }
 
-/// An index cannot have the entries of items that its table lacks. So if the Scan of a copy has just shown what an
-/// earlier path had lost, that path is blamed for the copy's indexes too.
+/// An index cannot have entries for items that its table lacks. So if the latest failed Scan of a copy has blamed one
+/// recovery path, that path is blamed for wrong items in the copy's indexes too.
 pub fn follow_table<'f>(step: &Action, earlier: impl Iterator<Item = &'f Findings>, findings: &mut Findings) {
     let Action::Items(ItemsStep { items: table, index: Some(_), .. }) = step else {
         return;

@@ -149,7 +149,7 @@ pub struct SentCall {
 pub enum Sender {
     /// A step of the case.
     Step,
-    /// The runner, which sends source scan requests to decide what to blame for a failure. They are not part of the
+    /// The runner, which reads source tables to decide what to blame for a failure. These requests are not part of the
     /// case.
     SourceScan,
     /// A request to S3, a read of the service's clock, or the clean-up.

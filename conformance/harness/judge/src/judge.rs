@@ -7,8 +7,10 @@
 //! - [`agreement`]: an index against the Scan of its table;
 //! - [`export_files`]: an export's files against its manifests and its request, and [`export_content`]: their lines;
 //! - [`wrong`]: the result of comparing items, which keeps each wrong one so that it can be blamed;
-//! - [`insight`]: what those have in common, and [`parts`]: each thing that is wrong with them, down to their
-//!   [`elements`].
+//! - [`insight`]: what the wrong items have in common;
+//! - [`parts`]: each wrong attribute of those items, and [`elements`]: each wrong element of an attribute.
+//!
+//! *Listed* items are written out in the case. *Generated* items come from a *dataset*, a seeded series of writes.
 
 pub mod agreement;
 pub mod allowed_versions;

@@ -1,7 +1,8 @@
-//! Findings and results as users' files hold them, whichever release wrote those.
+//! Converts findings and results to and from the text that users' files hold, including files of earlier releases.
 //!
-//! Reports and the files of `--resume` hold a finding as three strings. Expectations hold the names of steps and
-//! places, and checksums of that wording, so a change of it needs a migration.
+//! Reports and the files of `--resume` hold a finding as three strings: where, what was expected, and what came.
+//! *Expectations*, a user's file of known failures, hold the names of steps and places, and checksums of those strings.
+//! So a change of the wording needs a migration.
 //!
 //! - [`wording`]: a finding as a [`Difference`]; `reading`: the way back, for results that exist only in that form;
 //! - [`reason`]: the kind of a reason, from its text;

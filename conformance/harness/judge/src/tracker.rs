@@ -1,15 +1,24 @@
-//! What a running case has done to its tables, and what they have shown. Nothing here does I/O.
+//! The *table tracker*: a record of what a running case has done to its tables, and of what scans of them returned.
+//! `blame` uses it to decide whose fault a wrong item is. Nothing here does I/O.
 //!
-//! - [`evidence`]: the facts of the journal that it follows from;
+//! For example, a case puts item `a`, takes a backup, puts item `b` and restores the backup. The tracker gives the
+//! table two *states*, `{a}` and `{a, b}`, and records that the restored table has to match the first. If `a` is
+//! missing there, the *source scan* of that state, a scan of the original table before the backup, shows whether `a`
+//! was already missing.
+//!
+//! A *live table* is made by CreateTable, and a *copy* by a restore or an import. A *recovery path* is a kind of
+//! backup, restore, export or import.
+//!
+//! - [`evidence`]: the journal entries that update the tracker;
 //! - this file: the states that the tables go through;
-//! - [`requests`]: which of them each backup, copy and export is of;
-//! - [`writes`]: what the writes have asked for each key;
-//! - [`readings`]: when a table is read, and the [`source_scan`] that this gives;
-//! - [`bystanders`]: the tables that a wait, a removal or a refused request has to leave alone;
-//! - [`twin`]: the requests that give a new live table the history of another.
+//! - [`requests`]: which state each backup, copy and export was made from;
+//! - [`writes`]: what each key should hold, given the writes;
+//! - [`readings`]: when a table has to be scanned, and [`source_scan`]: the result of such a scan;
+//! - [`bystanders`]: the tables that a wait, a deletion or a rejected request must not change;
+//! - [`twin`]: how to replay the writes of one table on a new live table.
 //!
-//! It follows from the requests of the case and from when they were sent, and not from what the service says of its
-//! copies.
+//! The tracker relies on the requests of the case and on when they were sent. It does not trust what the service
+//! reports about its copies.
 
 pub mod bystanders;
 pub mod evidence;
@@ -37,7 +46,7 @@ use source_scan::SourceScan;
 use twin::Twin;
 use writes::TableWrites;
 
-/// One table between two bursts of writes.
+/// Identifies the contents of one table between two series of writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct State {
     table: usize,
@@ -51,12 +60,12 @@ impl State {
     }
 }
 
-/// What a copy or an export has to hold.
+/// The origin of a copy or an export, which determines the items that it has to hold.
 #[derive(Clone, Debug)]
 pub struct CopySource {
     pub path: RecoveryPath,
-    /// The states that it may be of, the earliest first: several if the request leaves the instant to the service, and
-    /// none for an import of uploaded files or a table that the tracker has not seen.
+    /// The source states that it may have been made from, the earliest first. There are several if the request lets the
+    /// service choose the instant, and none for an import of uploaded files or for an untracked source table.
     pub states: Vec<State>,
     /// For an incremental export, the state at the start of its period.
     pub since: Option<State>,
@@ -82,20 +91,22 @@ pub struct Table {
     pub source: Option<CopySource>,
     /// For an imported table, the ARN of its import.
     pub import_arn: Option<String>,
-    /// Whether its items may change without a write to it: they expire, or the service may confuse it with a namesake.
+    /// Whether its items may change without a write to it: they expire, or the service may confuse the table with one
+    /// of the same name in another account or region.
     pub is_volatile: bool,
     writes: TableWrites,
-    /// Grows with everything that a twin has to repeat.
+    /// Incremented by every change that a twin would have to repeat, so that an outdated twin is not reused.
     revision: usize,
     spans: Vec<Span>,
-    /// Whether anything but a write has happened in the current state. Only then can a path be asked for it.
+    /// Whether a step other than a write has run in the current state. If not, no restore or export can ask for the
+    /// state, so the next write need not begin a new one.
     is_held: bool,
     has_backup_of_state: bool,
     /// While point-in-time recovery is on: the number of the earliest state that the latest restorable time can be in.
     recoverable_from: Option<usize>,
     /// The attribute by which its items expire, or once did.
     pub(crate) expiry_attribute: Option<String>,
-    /// The number of the first state in which they could.
+    /// The number of the first state in which items could expire.
     expiring_from: Option<usize>,
     is_deleted: bool,
     /// The ARNs that were listed when the case asked for the SYSTEM backup of this table.
@@ -107,7 +118,7 @@ pub struct Table {
 struct Span {
     /// The number of writes that have led to it.
     write_count: usize,
-    /// When the next write came, if recovery was on.
+    /// When the state ended, if point-in-time recovery was on.
     ended_s: Option<f64>,
     readings: Vec<Reading>,
     /// The steps that have deleted other tables, in this state or an earlier one.
@@ -116,22 +127,22 @@ struct Span {
 
 #[derive(Debug, Default)]
 pub struct TableTracker {
-    /// Whether each state is read before it is handed to a path. Otherwise a reading may show what the path has done to
-    /// it.
+    /// Whether each state is scanned before it is backed up, restored or exported. Otherwise the scan comes later, and
+    /// may show damage that the recovery path has done to the source table.
     pub reads_first: bool,
     /// Whether the case injects faults, which its twins do not get.
     pub has_faults: bool,
     /// The top-level steps whose calls overlap, so that their writes take effect in any order.
     pub overlapping_steps: BTreeSet<usize>,
     tables: Vec<Table>,
-    /// For each ARN, every state for which the service has returned it. A correct service returns it for one.
+    /// For each backup ARN, every state for which the service has returned that ARN. A correct service has only one.
     backups: BTreeMap<String, Vec<State>>,
-    /// For each ARN, the keys and indexes that its table had then.
+    /// For each backup ARN, the keys and indexes that its table had at the time of the backup.
     backup_definitions: BTreeMap<String, Value>,
     exports: BTreeMap<String, CopySource>,
-    /// What each twin has shown; `None` if it could not be made or read.
+    /// The scan of each twin; `None` if the twin could not be created or read.
     twins: BTreeMap<Twin, Option<Arc<SourceScan>>>,
-    /// A part of the ARNs of the other region's tables.
+    /// The other region as it appears in an ARN, between colons.
     other_region: String,
 }
 
@@ -168,7 +179,7 @@ impl TableTracker {
         self.state_for(Caller::Own, name)
     }
 
-    /// Where a table has its first items from; `None` for a live table.
+    /// Where a table's initial items came from; `None` for a live table.
     pub fn source_of(&self, state: State) -> Option<&CopySource> {
         self.table(state)?.source.as_ref()
     }
@@ -205,7 +216,7 @@ impl TableTracker {
         self.kept_states(|it| it.expiry_attribute.is_some())
     }
 
-    /// The current states of these tables, if a path has them or can be asked for them.
+    /// The current states of the wanted tables, if they were backed up or exported, or can be asked for by time.
     fn kept_states(&self, is_wanted: impl Fn(&Table) -> bool) -> Vec<State> {
         let tables = self.tables().filter(|(state, it)| {
             let was_handed = self.readings(*state).iter().any(Reading::is_handed);
@@ -215,13 +226,13 @@ impl TableTracker {
         tables.map(|(state, _)| state).collect()
     }
 
-    /// Whether a path can be asked for this state by its time.
+    /// Whether point-in-time recovery is on for the table, so that a restore or an export can ask for a state by time.
     pub fn is_timed(&self, state: State) -> bool {
         self.table(state).is_some_and(|it| it.recoverable_from.is_some())
     }
 
-    /// Begins the next state of a table. It keeps the last reading until a write arrives, unless items may `expire` in
-    /// it.
+    /// Begins the next state of a table. The new state inherits the last scan until a write arrives, unless items may
+    /// `expire` in it.
     fn end(&mut self, state: State, ended_s: Option<f64>, expire: bool) {
         let Some(last) = self.span_mut(state) else {
             return;

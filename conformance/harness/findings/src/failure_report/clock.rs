@@ -1,4 +1,5 @@
-//! Converts the timestamps of a service to the times of a failure report, which count the case's own waits.
+//! Converts the timestamps of a service to the times of a failure report, which count only the case's own waits and so
+//! are the same in every run. If the service's clock showed 1700000000 after 60 s of waits, 1700000005 becomes 65 s.
 
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
@@ -10,7 +11,7 @@ use regex::{Captures, Regex};
 /// or a name.
 static TIMESTAMP: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new(r"(^|[ \[,:])([1-9]\d{9}(?:\.\d+)?)\b").ok());
 
-/// Ten years. A timestamp beyond them, such as 0 or one in milliseconds, says more as it is.
+/// Ten years. A timestamp further from the start, such as 0 or one in milliseconds, is more useful unconverted.
 const DISTANCE_S_MAX: f64 = 3_650.0 * 86_400.0;
 
 #[derive(Clone, Copy)]
@@ -24,7 +25,7 @@ struct Reading {
 #[derive(Clone, Default)]
 pub struct ReportClock {
     readings: Vec<Reading>,
-    /// The creation of the first table. It serves a case that has never asked for the time.
+    /// The creation time of the first table. It is the fallback if the case has never read the service's clock.
     creation: Option<Reading>,
 }
 
@@ -46,7 +47,8 @@ impl ReportClock {
         (since_start_s.abs() < DISTANCE_S_MAX).then(|| since_start_s.round() as i64)
     }
 
-    /// The two sides of a finding with a [`MOMENT`] for each timestamp, unless that would hide how two of them differ.
+    /// The expected and the actual text with each timestamp replaced by a relative time (a [`MOMENT`]), unless rounding
+    /// would hide how the two differ.
     pub(super) fn with_moments(&self, sides: [String; 2]) -> [String; 2] {
         let Some(pattern) = TIMESTAMP.as_ref() else {
             return sides;

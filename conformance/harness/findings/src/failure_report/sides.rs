@@ -1,7 +1,7 @@
 //! The lines `expected` and `got` of a failure report.
 //!
-//! [`words`] has the same for lists of findings. A failure report differs where those would show how a case is written:
-//! its operators, and the one JSON document in which a step sums up the files of an export.
+//! [`words`] has such texts for lists of findings. A failure report uses others where those would expose how a case is
+//! written: its pattern operators, such as `$regex`, and the JSON document in which a step sums up an export's files.
 
 use lookback_reporting::failure_report::plain;
 use serde_json::Value;

@@ -1,4 +1,4 @@
-//! What a finding keeps of its journal, so that its failure report can be told after the run.
+//! What a finding keeps of the run's *journal* (its log of events), so that its failure report can be printed later.
 //!
 //! `journal::events` attaches a [`Told`] to a finding, and `failure_report::events` asks it for the *events*, the calls
 //! that a report prints. These depend on which wrong item the report takes as its example, and that may change after
@@ -24,7 +24,7 @@ pub struct Told {
 }
 
 enum Kept {
-    /// From these, the failure report of any wrong item can be told.
+    /// From these, the failure report of any wrong item can be built.
     Calls(ReportCalls),
     /// The calls were larger than [`KEPT_BYTES_MAX`], so the events were chosen at once.
     Events {

@@ -1,4 +1,5 @@
-//! The check that would show a wrong field, for a program that has no such step.
+//! Describes the expectation that would catch a wrong field. The comparison with the reference model finds wrong fields
+//! that no step checks. To save such a failure as a case, that expectation has to be added to a step.
 
 use serde_json::Value;
 

@@ -1,5 +1,5 @@
-//! A checksum of a difference in data that is the same in every run against the same service. Expectations hold it, so
-//! it is stored, and changes only with a migration.
+//! A checksum of a difference in data that is the same in every run against the same service. Users' files of known
+//! failures hold it, so the algorithm may change only with a migration.
 
 use std::sync::LazyLock;
 

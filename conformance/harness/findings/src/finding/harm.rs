@@ -1,4 +1,5 @@
-//! What the step of a fault can find by itself. Other damage shows in later steps.
+//! The damage that a step finds right after it has injected a *fault*, such as killing and restarting the service.
+//! Other damage shows only in later steps.
 
 use lookback_client::Operation::{self, CreateTable, DeleteTable, DescribeBackup, ImportTable, UpdateTable};
 use schemars::JsonSchema;
@@ -90,7 +91,7 @@ impl Harm {
         matches!(self, Self::Crash | Self::FailedRestart)
     }
 
-    /// Whether two are the same defect, as far as their words tell. A shrunk case may have fewer tables to lose.
+    /// Whether two harms are the same defect, judging by their words. A shrunk case may have fewer tables to lose.
     pub fn is_like(&self, other: &Self) -> bool {
         matches!((self, other), (Self::LostTable { .. }, Self::LostTable { .. })) || self.words() == other.words()
     }

@@ -1,4 +1,4 @@
-//! What wrong items have in common.
+//! An *insight* explains many wrong items at once, as when an export lacks them all because it has no data file.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -1,4 +1,4 @@
-//! The ways in which a service returns stored data.
+//! The *recovery paths*: the ways in which a service brings stored items back, such as the restore of a backup.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -1,5 +1,5 @@
-//! The sides of a finding in the words that files hold. Expectations have checksums of them, so a change needs a
-//! migration.
+//! The stable wording of what a finding expected and got, as stored files hold it. Users' files of known failures have
+//! checksums of these texts, so a change needs a migration. `words` has the wording that may change freely.
 
 use lookback_client::Operation;
 
@@ -10,6 +10,7 @@ pub(crate) const SAME_ON_LIVE_TABLE: &str = " (a live table shows the same diffe
 pub const NO_SECOND_EFFECT: &str = "TransactWriteItems to have no effect when its ClientRequestToken is repeated";
 pub const NO_ITEMS: &str = "no items, because ";
 
+/// The suffix of a step's name that says what is blamed.
 pub fn origin(blamed: Blamed) -> String {
     match blamed {
         Blamed::Path(path) => format!(" ({})", path.display_name()),

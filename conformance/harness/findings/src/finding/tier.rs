@@ -1,4 +1,4 @@
-//! Whether a finding concerns data, behaviour or wording.
+//! The *tier* of a finding is its severity: it concerns data (the worst), behaviour, or only wording.
 
 use std::str::FromStr;
 

@@ -1,5 +1,6 @@
-//! The evidence of a run: each check that it has made. Without it, a step that has no finding could not be told from
-//! one that was never judged. No file keeps it.
+//! The *check log*: each check that a run has made, including those that passed. A *check* is one thing that a step
+//! judges, such as its response. The comparison with a *baseline* (another build of the service) needs the log to
+//! distinguish a step that passed from one that was never judged. No file keeps it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +11,7 @@ use serde_json::Value;
 
 use crate::finding::{Aspect, Finding, Findings, Place, Read, RecoveryPath};
 
-/// What tells one check of a case from the others. It is the same on every service.
+/// Identifies a check within its case. It is the same on every service.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct CheckId {
     /// See [`crate::finding::StepId::position`].
@@ -54,7 +55,7 @@ impl CheckId {
         }
     }
 
-    /// Whether it is made on the way, so that a run has made it if it has come far enough.
+    /// Whether the check runs alongside the steps, so that a run has made it if the run has come far enough.
     pub fn is_incidental(&self) -> bool {
         matches!(self.subject, CheckSubject::Calls(_) | CheckSubject::Read(_, Aspect::Source))
     }
@@ -62,7 +63,7 @@ impl CheckId {
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct LoggedCheck {
-    /// Whether it has led to a finding. One that the run has withdrawn afterwards leaves the check without a result.
+    /// Whether the check has led to a finding. If the run withdraws that finding later, the check has no result.
     pub has_findings: bool,
     /// The canonical keys of the items that it says nothing about, because an earlier check has found them wrong.
     pub unchecked_keys: BTreeSet<String>,
@@ -131,13 +132,14 @@ impl SentRequests {
         steps.is_some_and(|it| it.values().any(|has_succeeded| *has_succeeded))
     }
 
-    /// Whether this run has sent an operation wherever the other has, and with no less success.
+    /// Whether this run has sent an operation at every step at which `other` has, and succeeded wherever `other` has.
     pub fn cover(&self, other: &Self, operation: Operation) -> bool {
         match [self, other].map(|it| it.by_operation.get(&operation)) {
             [own, Some(other)] => {
                 other.iter().all(|(step, has_succeeded)| own.and_then(|it| it.get(step)) >= Some(has_succeeded))
             }
-            // A crash may come in the clean-up, or end a run before it has returned what it has sent.
+            // `other` has no record of the operation if it crashed the service in the clean-up, or before it was
+            // logged.
             [own, None] => own.is_some() || self.is_complete,
         }
     }
@@ -170,7 +172,7 @@ pub enum NotCompared {
     InProgress,
     /// The response is an error, or lacks what the comparison starts from. The steps judge that.
     UnusableResponse,
-    /// It may be that of a retry with another token, or put together after a fault.
+    /// The response may belong to a retry with another token, or have been reconstructed after an injected fault.
     AfterFault,
     /// The job is compared where it is described.
     RepeatedToken,
@@ -182,21 +184,21 @@ pub enum NotCompared {
     NoClock,
 }
 
-/// What is known about a jump of the clock that may have failed a run.
+/// Whether a run has failed only because Lookback has moved the service's clock in a jump.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ClockDoubt {
-    /// No run can tell whether it has.
+    /// Reruns cannot decide it.
     Open,
-    /// It has, because the service is right when its clock is moved with care.
+    /// The jump is the cause: the service is right when its clock is moved more carefully.
     IsCause,
 }
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct CheckLog {
     pub checks: BTreeMap<CheckId, LoggedCheck>,
-    /// Beside a baseline, the last exchange of each step, by its position.
+    /// When two builds are compared: the last request and response of each step, by its position.
     pub exchanges: BTreeMap<String, LoggedExchange>,
-    /// What the verdict leaves out: an operation that is not offered, the cause of a detour or a retry, and the like.
+    /// Findings that the verdict may leave out, such as an operation that is not offered, or the cause of a retry.
     pub further_findings: Vec<Finding>,
     pub fields_not_compared: Vec<NotCompared>,
     /// The variables after the last step, if the options ask for them.
@@ -206,10 +208,10 @@ pub struct CheckLog {
     pub blocking_steps: BTreeSet<String>,
     /// The positions of the steps that could not tell the format of an export, because they have not read its files.
     pub unread_exports: BTreeSet<String>,
-    /// The positions of the failed steps that expect what earlier responses have had, so that each build is asked for
-    /// other items.
+    /// The positions of the failed steps whose expected items come from earlier responses, and so differ between
+    /// builds.
     pub relative_steps: BTreeSet<String>,
-    /// The path by which the items of each failed comparison came, by its position.
+    /// The recovery path through which the items of each failed comparison came, by the position of its step.
     pub paths: BTreeMap<String, RecoveryPath>,
     /// The kinds of index that the case has run without.
     pub omitted_indexes: Vec<&'static str>,
@@ -219,7 +221,7 @@ pub struct CheckLog {
     pub was_restarted: bool,
     /// The failure that the case has if it is to blame for an outage of its service.
     pub outage: Option<Findings>,
-    /// If a jump of the clock may have failed a first run: what follows for the findings that this one does not have.
+    /// Set if a jump of the clock may have failed a first run. It applies to the findings that this run lacks.
     pub clock_doubt: Option<ClockDoubt>,
     /// Whether its service had stopped working, so that it has no verdict.
     pub met_broken_service: bool,

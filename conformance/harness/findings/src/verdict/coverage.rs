@@ -1,4 +1,6 @@
-//! What the ending of a case means for a recovery path whose items it has not compared.
+//! Says why a *recovery path* (a kind of backup, restore, export or import) was not tested when its case ended before
+//! comparing the items. The path was either left out, as by `--lacks`, or its result is missing, with advice for the
+//! user.
 
 use lookback_gate::evidence::paths::{self, Path};
 use lookback_gate::evidence::{Coverage, LACKS};

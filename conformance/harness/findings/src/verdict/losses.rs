@@ -1,4 +1,7 @@
-//! The losses that the runs of a case have seen, and how a result that lacks them gets them back.
+//! Keeps a rerun from hiding lost data. A *loss* is a table or a backup that is gone, or items that are missing or
+//! wrong. If one attempt at a case sees a loss and the next one passes, the loss is added back and the case fails. A
+//! loss is *in doubt* if Lookback itself may have caused it, as by a jump of the clock. The case is then not judged
+//! instead.
 
 use std::sync::Arc;
 
@@ -8,7 +11,7 @@ use super::check_log::CheckId;
 use super::{CaseResult, Verdict};
 use crate::finding::{Finding, Findings, Kind};
 
-/// The reason of a case whose loss has not come again.
+/// The reason that is given if a second attempt has not reproduced a loss.
 pub const UNREPEATED: &str = "the defect comes and goes: a second attempt did not return the same wrong items";
 
 /// An entry of the [record of losses](lookback_reporting::losses), with the finding that shows it.

@@ -1,6 +1,6 @@
 //! Why a case has neither passed nor failed: a kind for the code, and a text for people.
 //!
-//! Files hold only the text. So each kind gives its text a start of its own, by which `stored` knows it again.
+//! Files hold only the text. So each kind has its own prefix, from which `lookback_judge::stored` recovers the kind.
 
 use std::fmt::{self, Display};
 use std::ops::Deref;

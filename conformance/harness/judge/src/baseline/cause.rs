@@ -1,10 +1,11 @@
-//! The likely cause of a regression, whose name `--accept` takes in `check` and in `explore`.
+//! Groups regressions by their likely cause, so that one defect is one entry of the report. For example, all valid
+//! requests that are rejected with the same message share a cause. `--accept` of `check` and `explore` takes its name.
 
 use lookback_client::Operation;
 use lookback_findings::finding::{Blamed, Finding, Place, Tier, checksum, mask_volatile};
 use lookback_findings::words;
 
-/// How many words of an error's message tell it from others. Its end often quotes the request.
+/// How many words of an error message identify it. The end of a message often quotes the request.
 const MESSAGE_WORDS: usize = 14;
 
 /// Regressions with an equal cause are one entry of the report.
@@ -20,10 +21,10 @@ pub enum DefectCause {
     Title(String, Option<String>),
 }
 
-/// What tells a message from others.
+/// The words that identify an error message, without the names and values that it quotes.
 fn gist(message: &str) -> Option<String> {
-    // What follows a colon and is no sentence quotes the request, and a count of errors or "Invalid X" only introduces
-    // one.
+    // Split at colons. Drop single words, which quote the request, and mere introductions such as "1 validation error
+    // detected" or "Invalid UpdateExpression".
     let sentences =
         message.split(": ").filter(|it| it.contains(' ') && !it.ends_with("Expression") && !it.ends_with(" detected"));
     let words = sentences.flat_map(|it| it.split([' ', ';', '.']));
@@ -63,7 +64,7 @@ impl DefectCause {
         gist(message).map_or_else(titled, Self::Message)
     }
 
-    /// Commit messages hold it, so it must be the same in every run.
+    /// The name for `--accept`. Users put it into commit messages, so it must be the same in every run.
     pub fn name(&self) -> String {
         let text = match self {
             Self::Message(it) => format!("rejected {it}"),

@@ -1,5 +1,5 @@
-//! Decides whether a regression does *harm*, for which the gate fails. Any other is a *note*, which fails only with
-//! `--strict`.
+//! Decides whether a regression does *harm*, which fails the comparison with the baseline build. Any other regression
+//! is a *note*, which fails only with `--strict`. The *evidence* is how well the broken rule is documented or measured.
 //!
 //! | the change | with firm evidence | with weak evidence |
 //! | --- | --- | --- |
@@ -54,8 +54,8 @@ fn is_returned_item(pointer: &str) -> bool {
 }
 
 impl RunDefect {
-    /// Whether it does harm if only the change has it. `rule` is the id of the clause that it breaks, and `weight` the
-    /// evidence for that.
+    /// Whether this defect does harm if only the changed build has it. `rule` is the id of the clause that it breaks,
+    /// and `weight` the evidence for that clause.
     pub fn does_harm(&self, rule: Option<&str>, weight: Weight) -> bool {
         let finding = &self.finding;
         let is_of_harmful_kind = self.tier == Tier::Data

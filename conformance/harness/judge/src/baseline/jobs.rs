@@ -1,6 +1,9 @@
-//! A job and its items are one result: COMPLETED is not right where the items are missing.
+//! Ties the steps of a *job* (a restore, an export or an import) to the items that it has lost, for the comparison of
+//! two builds.
 //!
-//! So a step of a job counts as wrong beside a run that admits, at that step, to no greater loss than this job has had.
+//! Suppose that an import loses all items on both builds, and the baseline reports COMPLETED while the change reports
+//! FAILED. The honest status is no regression. So a step of a job counts as wrong if the other run, at that step,
+//! reports no greater loss than this job has really had.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +23,8 @@ fn wrong_count(checked: &CheckedResult<RunDefect>) -> Option<&RunDefect> {
     defects.find(|it| it.finding.pointer().is_some_and(is_count))
 }
 
-/// Notes in each result of a job what the job has lost. Its own count tells that only if its items are not compared.
+/// Notes in the result of each step of a job how much the job has lost. The item count that the job reports is used
+/// only if its items were not compared.
 pub(super) fn note_loss(job: &LoggedJob, checks: &mut BTreeMap<CheckId, CheckedResult<RunDefect>>) {
     let steps = Vec::from_iter(job.steps.iter().map(CheckId::of_step));
     let losses = steps.iter().filter_map(|id| checks.get(id)).map(|checked| {

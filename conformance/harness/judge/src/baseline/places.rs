@@ -34,20 +34,21 @@ const SELECTORS: [&str; 10] = [
     "Statement",
 ];
 
-/// Whether the body of a read asks for a result set.
+/// Whether a read asks for a *result set*: a selection or projection, instead of the items as they are stored.
 pub fn is_selective(request: &str) -> bool {
     SELECTORS.iter().any(|it| request.contains(&format!("\"{it}\":")))
 }
 
-/// Whether wrong items only repeat an earlier defect: they were wrong before the path of their step got them, or the
-/// step expects what earlier responses have had.
+/// Whether wrong items only repeat an earlier defect: they were already wrong in the source of the step's copy or
+/// export, or the step's expected items come from earlier responses.
 fn is_derived(finding: &Finding, check_log: &CheckLog) -> bool {
     let (blamed, position) = (finding.blamed, &finding.step.position);
     let is_other = |own| blamed.is_live_table() || blamed.path().is_some_and(|it| it != own);
     check_log.paths.get(position).copied().is_some_and(is_other) || check_log.relative_steps.contains(position)
 }
 
-/// Adds each place at which a finding is wrong.
+/// Adds a defect to `checked` for each address at which a finding is wrong. For `is_incidental`, see
+/// [`CheckId::is_incidental`](super::CheckId::is_incidental).
 pub(super) fn add(
     checked: &mut CheckedResult<RunDefect>,
     finding: &Arc<Finding>,
@@ -62,7 +63,7 @@ pub(super) fn add(
         tier: if finding.is_of_page_size { Tier::Behaviour } else { tier },
     };
     let is_result_set = is_of_result_set(finding, exchange);
-    let of_item = |depth, damage| match is_result_set {
+    let row_of_items = |depth, damage| match is_result_set {
         true => BaselineRow::ResultSet,
         false => BaselineRow::Item { depth, damage },
     };
@@ -73,7 +74,7 @@ pub(super) fn add(
         }
         let row = match is_derived(finding, check_log) {
             true => BaselineRow::Derived,
-            false => of_item(ITEM_DEPTH, part.damage),
+            false => row_of_items(ITEM_DEPTH, part.damage),
         };
         checked.add(address, row, tier, defect(Some(position)));
     }
@@ -90,9 +91,9 @@ pub(super) fn add(
         Some("Count") if !exchange.is_none_or(counts_its_items) => BaselineRow::Field,
         Some("LastEvaluatedKey") => BaselineRow::Derived,
         _ if tier == Tier::Data && finding.got != Got::OtherFormat => {
-            // The number of a wrong element says nothing about which one it is.
+            // Wrong elements are numbered as they are found, so the number does not identify one across builds.
             let damage = element.map_or(Damage::Changed, |_| Damage::Other);
-            of_item(element.unwrap_or(FIELD_POSITION) + 1, damage)
+            row_of_items(element.unwrap_or(FIELD_POSITION) + 1, damage)
         }
         _ => BaselineRow::Field,
     };
@@ -114,7 +115,8 @@ fn numbered(address: &[String], number: usize) -> Address {
     parts.collect()
 }
 
-/// Whatever read shows the loss of a path, those are items that a recovery had to bring back.
+/// Whether a finding is about the result set of a selective read. Items that a recovery path has lost never count as
+/// one, whichever read shows the loss.
 fn is_of_result_set(finding: &Finding, exchange: Option<&LoggedExchange>) -> bool {
     match (&finding.place, &finding.step.kind) {
         _ if finding.recovery_path().is_some() => false,
@@ -138,7 +140,7 @@ fn address(finding: &Finding) -> Address {
     let pointer = mask_volatile(&finding.wildcard_pointer().unwrap_or_default());
     let fields = pointer.split('/').skip(1);
     let lacks_element = matches!(finding.wanted, Wanted::Element(_));
-    // Another error is right in that it rejects. After a server error, the request may have taken effect.
+    // A wrong type of error at least rejects the request. After a server error, the request may have taken effect.
     let is_rejection = |it: &Reply| it.error.is_some() && it.status < 500;
     let is_other_error = finding.got.reply().is_some_and(is_rejection) && !finding.is_wrong_rejection();
     let address: Vec<&str> = match &finding.place {

@@ -1,4 +1,5 @@
-//! Looks up what one build has answered at the place where the other has a finding.
+//! Looks up what one build has responded at the place where the other build has a finding. Reports quote that response,
+//! and if it has the same wrong value, the finding is no regression.
 
 use lookback_case_format::pattern::difference::shortened;
 use lookback_client::Operation::DescribeExport;
@@ -18,7 +19,7 @@ const ROUNDING_S: f64 = 1.5;
 
 const EXPORT_DESCRIPTION: &str = "/ExportDescription";
 
-/// So much of a request tells it from the others of its case.
+/// This many bytes of a request suffice to identify it within its case.
 const REQUEST_BYTES_MAX: usize = 1_000;
 
 impl CheckedRun {
@@ -36,8 +37,8 @@ impl CheckedRun {
         }
     }
 
-    /// Whether this run has got the value that is wrong in a finding of the run `wrong`, or none that could have been
-    /// judged.
+    /// Whether this run has got the same value that a finding of the run `wrong` reports as wrong, or has got no value
+    /// that could have been judged.
     pub fn has_value_of(&self, wrong: &Self, finding: &Finding) -> bool {
         let finding = &*finding.narrowed();
         let is_same = || {
@@ -49,7 +50,7 @@ impl CheckedRun {
                 true => value_at(&body, &pointer_in_response(exchange, pointer)?),
                 false => value_at(&body, pointer),
             };
-            // A member that the model gives is compared only where a response has it.
+            // The comparison with the reference model checks a field only in responses that have it.
             let is_unjudged = value.is_none()
                 && finding.step.index.is_none()
                 && !matches!(finding.wanted, Wanted::Absent | Wanted::NoSuchMember);
@@ -59,8 +60,9 @@ impl CheckedRun {
         is_about_one_response(finding) && is_same() == Some(true)
     }
 
-    /// Each build has its own clock, so a time is measured from another time of its response, which this run has right.
-    /// A build that reports the present in place of an earlier time is only caught once some time has passed.
+    /// Whether the wrong timestamp of a finding of this run is the same in `other_body`. Each build has its own clock,
+    /// so the timestamp is measured from another one in the same response, which this run has right. A build that
+    /// reports the present instead of an earlier time is caught only once some time has passed.
     fn has_time_like(&self, other_body: &Value, finding: &Finding) -> Option<bool> {
         let pointer = finding.pointer().filter(|it| it.ends_with(TIME))?;
         let body = exchange_at(self, self, finding)?.json()?;

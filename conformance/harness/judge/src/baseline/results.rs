@@ -1,7 +1,8 @@
-//! Pairs the results of two runs, for the [table](lookback_gate::baseline::table) that says which is worse.
+//! Pairs the results of two runs check by check, and asks the [rules](lookback_gate::baseline::table) which is worse.
 //!
-//! A *result* is what one check has shown: of a response, or of the items that a job brings back. A check that was not
-//! made has none, so nothing is worse than a baseline that was never sent the request.
+//! A *check* is one thing that a step judges, such as a response or the items of a restored table, and its *result*
+//! lists where it was wrong. A check that never ran has no result, so nothing counts as worse than a baseline that was
+//! never sent the request.
 
 use std::collections::BTreeMap;
 
@@ -32,7 +33,7 @@ pub struct WorseResult<'a, D> {
     pub id: &'a CheckId,
     /// `Worse`, `Different` or `NewlyVisible`.
     pub standing: BaselineStanding,
-    /// That of the first defect.
+    /// The severity of the first defect.
     pub tier: Tier,
     /// The defects at those places, the most severe first. There is at least one.
     pub defects: Vec<&'a D>,
@@ -92,7 +93,7 @@ impl<D> CheckResults<D> {
         if let Some(own) = self.checks.get(id) {
             return Some(own);
         }
-        // An incidental check has a result only where it fails. It has passed if this run has got the same responses.
+        // An incidental check is logged only when it fails. It has passed if this run has made the same calls.
         if !id.is_incidental() || self.checks.is_empty() || !self.has_come_as_far_as(other) {
             return None;
         }
@@ -108,13 +109,13 @@ impl<D> CheckResults<D> {
         self.result(id, other).is_some() && other.result(id, self).is_some()
     }
 
-    /// What this run gets wrong and `other` does not, in this tier or a more severe one. With the sides exchanged, what
-    /// is worse has got better.
+    /// What this run gets wrong and `other` does not, in this tier or a more severe one. Swap the two runs to get the
+    /// improvements.
     pub fn differences<'a>(&'a self, other: &'a Self, tier: Tier) -> Vec<WorseResult<'a, D>> {
         let wrong = self.checks.iter().filter(|(_, it)| it.is_wrong());
         let differences = wrong.filter_map(|(id, own)| {
             let other = other.result(id, self);
-            // What a request has destroyed is looked at only where it was not rejected.
+            // The damage done by an invalid request is checked only on a build that has accepted the request.
             if other.is_none() && matches!(id.subject, CheckSubject::Read(_, Aspect::Aftermath)) {
                 return None;
             }
@@ -131,8 +132,8 @@ impl<D> CheckResults<D> {
         differences
     }
 
-    /// How bad one result of a repetition is, beyond that of the baseline's first run. `first` has the first run of the
-    /// baseline and that of the change. `None` if the repetition has not made the check.
+    /// How much worse one result of this rerun is than that of the baseline's first run. `first` has the first run of
+    /// the baseline and that of the change. `None` if one of the runs has not made the check.
     pub fn badness_beyond(&self, id: &CheckId, first: [&Self; 2], tier: Tier) -> Option<Badness> {
         let [baseline, change] = first;
         let [own, baseline, suspect] = [self, baseline, change].map(|it| it.result(id, change));

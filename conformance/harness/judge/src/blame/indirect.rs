@@ -1,7 +1,8 @@
-//! Blames an export that is compared with a pattern, or with what earlier steps have read.
+//! Decides the blame for an export that is compared with a pattern, or with items that earlier steps have read.
 //!
-//! Such a step does not say what the live table had to hold, so no source scan can acquit the path. A path is blamed
-//! only if the live table was what the writes had asked for.
+//! Such a step does not list the items of the source table, so a scan of the source cannot rule out the export. A
+//! backup, restore or export is therefore blamed only if the source is known to have held exactly what the writes asked
+//! for. Otherwise the wrong item is not judged.
 
 use lookback_case_format::bind::Bindings;
 use lookback_case_format::program::{Action, Program};
@@ -21,7 +22,7 @@ pub struct EarlierRead<'t> {
     list: Vec<Value>,
 }
 
-/// What the top-level steps before `index` have bound.
+/// The lists of items or records that the top-level steps before `index` have stored in variables.
 pub fn earlier_reads<'t>(
     tracker: &'t TableTracker,
     program: &Program,
@@ -44,8 +45,8 @@ pub fn earlier_reads<'t>(
     reads.collect()
 }
 
-/// What a key held in a state; `None` if that is not known, or if the Scan was wrong, as that of an earlier step may be
-/// too.
+/// What a key held in a state. `None` if that is unknown, or if the source scan repeated or hid items, because the Scan
+/// of an earlier step may then be wrong too.
 fn item<'t>(tracker: &'t TableTracker, state: State, key: &Value) -> Option<Option<&'t Value>> {
     let source_scan = tracker.source_scan(state).ok()??;
     let is_repeated = source_scan.entry(key).is_some_and(|it| it.len() > 1);
@@ -63,7 +64,7 @@ fn is_right(tracker: &TableTracker, source: &CopySource, key: &Value) -> bool {
     !source.states.is_empty() && states.all(is_right_in)
 }
 
-/// Leaves the items or records that do not match a pattern unjudged, unless the live table was right.
+/// Marks the items or records that do not match a pattern as `Unjudged`, unless the source table was right.
 pub fn of_pattern(tracker: Option<&TableTracker>, arn: &str, findings: &mut Findings) {
     if tracker.is_some_and(|it| has_right_source(it, arn)) {
         return;
@@ -92,8 +93,8 @@ fn has_right_source(tracker: &TableTracker, arn: &str) -> bool {
     states.peek().is_some() && states.all(is_right_in)
 }
 
-/// Corrects the `blames` of an export whose expected items come from earlier reads. If it agrees with a right live
-/// table, the first read that does not is wrong.
+/// Corrects the `blames` of an export whose expected items come from earlier reads. If the export agrees with a source
+/// table that was right, the expectation is wrong: the first earlier read that differs from its source is blamed.
 pub fn beside_earlier_reads(
     tracker: &TableTracker,
     arn: &str,
@@ -120,7 +121,7 @@ pub fn beside_earlier_reads(
 }
 
 impl EarlierRead<'_> {
-    /// Whether it has a key in another way than its source had it in any of its states; `None` if that is not known.
+    /// Whether this read's item for a key matches none of the states that its source may have had; `None` if unknown.
     fn differs(&self, tracker: &TableTracker, key: &Value) -> Option<bool> {
         let source = self.source;
         let mut list = self.list.iter();

@@ -1,9 +1,9 @@
-//! Judges the readings of live tables that the runner has added. They are strongly consistent, so a wrong one fails its
-//! case, even if no path was misled by it.
+//! Checks the scans that the runner has made of *live tables*: those made by CreateTable, and not by a restore or an
+//! import. The scans are strongly consistent, so a wrong one fails its case, even if no backup or export was affected.
 //!
-//! A key has to hold what its last write has asked for. Where a request does not say that, as with an update, it has to
-//! hold what the last reading before its next write shows. A Scan must not repeat an item, nor lack one that a lookup
-//! then finds.
+//! A key has to hold what its last write has asked for. If the request does not determine the item, as with an update,
+//! all scans up to the next write have to agree with the last of them. A Scan must not repeat an item, nor lack one
+//! that a lookup then finds.
 
 use std::collections::BTreeMap;
 
@@ -42,14 +42,14 @@ pub fn wrong_reading(tracker: &TableTracker) -> Option<Findings> {
         let step = StepId { label: "items of the source".to_owned(), ..step };
         let blamed = path_of_shared_write(tracker, &wrongs).map_or(Blamed::LiveTable, Blamed::Path);
         let mut findings = findings_of_source(step, source_scan, wrongs, blamed, None);
-        // The paths were compared all the same.
+        // The copies and exports were still compared, so drop the finding that says they were not.
         findings.0.retain(|it| it.kind != Kind::NotCompared);
         Some(findings)
     })
 }
 
-/// The path of a copy to which all these keys were written. Its writes have then reached the table that it was made
-/// from.
+/// If all the wrong keys were written to a copy: the recovery path that made the copy. Writes to the copy have then
+/// leaked into its source table.
 fn path_of_shared_write(tracker: &TableTracker, wrongs: &[Wrong]) -> Option<RecoveryPath> {
     tracker.tables().find_map(|(latest, table)| {
         let has_all = wrongs.iter().all(|it| tracker.is_written(latest, &it.key));
@@ -57,7 +57,7 @@ fn path_of_shared_write(tracker: &TableTracker, wrongs: &[Wrong]) -> Option<Reco
     })
 }
 
-/// The earliest source scan of a table that has wrong items, with those.
+/// The earliest scan of a table that has wrong items, and those items.
 fn first_wrong_scan<'t>(
     tracker: &'t TableTracker,
     latest: State,

@@ -1,7 +1,7 @@
 //! Finds whose fault it is that a Query, a lookup or an index of a restored or imported table returns wrong items.
 //!
-//! The same read is repeated on a live table, its *stand-in*. What is wrong there too is not the fault of the restore
-//! or import.
+//! The runner repeats the same read on an ordinary table, a *stand-in*. If a Query of a restored table returns items
+//! out of order, and that of the stand-in does too, Query is at fault, and not the restore.
 
 use std::collections::BTreeMap;
 
@@ -14,11 +14,11 @@ use crate::tracker::{State, TableTracker};
 /// The stand-ins, the cheapest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StandIn {
-    /// The source of the copy, if it is still the same. The path may have damaged it, so it explains only a rejection.
+    /// The source of the copy, if it is unchanged. The recovery may have damaged it, so it explains only a failed read.
     Source,
-    /// A twin, which has the history that an index may be wrong by.
+    /// A new table that has got the same writes, so it reproduces an index that is wrong because of those writes.
     Twin,
-    /// A new table with the items of the copy, which an earlier path may have changed.
+    /// A new table that is filled with the copy's current items, including any that an earlier recovery has damaged.
     Refilled,
 }
 
@@ -27,7 +27,8 @@ pub struct Repeated<'a> {
     /// The table that was read; `None` if the tracker does not know it.
     pub state: Option<State>,
     found: &'a [ComparedItems],
-    /// Whether a wrong item cannot have come with the items of the copy, so that [`StandIn::Refilled`] can explain it.
+    /// Whether a wrong item cannot be caused by wrong contents of the copy. Only then can [`StandIn::Refilled`] explain
+    /// it.
     is_of_read_alone: fn(&Wrong) -> bool,
     tried_count: usize,
     /// For each stand-in that was read, which of the wrong items it shows.
@@ -51,7 +52,7 @@ impl<'a> Repeated<'a> {
         }
     }
 
-    /// The stand-ins that show the wrong item at this position.
+    /// The stand-ins that have returned the same wrong item as the one at this position.
     fn showing(&self, position: usize) -> impl Iterator<Item = StandIn> {
         let shown = self.shown.iter();
         shown.filter_map(move |(it, shows)| (shows.get(position) == Some(&true)).then_some(*it))
@@ -67,8 +68,8 @@ impl<'a> Repeated<'a> {
         for next in all.into_iter().skip(self.tried_count) {
             self.tried_count += 1;
             let is_last_resort = next == StandIn::Refilled && self.shown.is_empty();
-            let mut open = self.wrongs().filter(|it| !self.is_explained(*it));
-            if open.any(|(_, wrong)| is_last_resort || self.can_explain(next, wrong)) {
+            let mut unexplained = self.wrongs().filter(|it| !self.is_explained(*it));
+            if unexplained.any(|(_, wrong)| is_last_resort || self.can_explain(next, wrong)) {
                 return Some(next);
             }
         }
@@ -114,7 +115,7 @@ impl<'a> Repeated<'a> {
             }
             Blamed::Step
         });
-        let each = self.found.iter();
-        each.map(|it| blames.by_ref().take(it.wrongs.len()).collect()).collect()
+        let comparisons = self.found.iter();
+        comparisons.map(|it| blames.by_ref().take(it.wrongs.len()).collect()).collect()
     }
 }

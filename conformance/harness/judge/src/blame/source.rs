@@ -1,8 +1,8 @@
-//! A path must not change the table that it is given, and nothing must change a
-//! [bystander](crate::tracker::bystanders).
+//! Detects that a backup, restore or export has changed its own source table, or that a wait, a deletion or a rejected
+//! request has changed an unrelated table (a [bystander](crate::tracker::bystanders)).
 //!
-//! It has done so if two readings in a row differ from the one before it got the table, with no write in between.
-//! A single wrong reading is a matter of the [live table](super::live).
+//! The evidence is three *readings* (scans by the runner) with no write in between: one before the operation, and two
+//! after it that agree with each other but not with the first. [`live`](super::live) judges a single wrong reading.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +20,7 @@ use crate::tracker::source_scan::SourceScan;
 use crate::tracker::writes::KeyEffect;
 use crate::tracker::{State, TableTracker};
 
-/// One time that a path has had a state: the reading before, and the two after.
+/// One operation that must not change a table, such as a backup of it, with the reading before and the two after.
 struct Handover<'t> {
     state: State,
     blamed: Blamed,
@@ -28,8 +28,8 @@ struct Handover<'t> {
     source_scans: [&'t SourceScan; 3],
 }
 
-/// Whether one of these DeleteTable steps has taken items from a live table. It then does so whatever a table's origin
-/// is.
+/// Whether one of these DeleteTable steps has removed items from another live table. That defect hits ordinary tables
+/// too, so a restore is not blamed if it hits a copy.
 pub(super) fn has_hit_live_table(tracker: &TableTracker, deletions: &[StepId]) -> bool {
     let live = tracker.tables().filter(|(_, it)| it.source.is_none()).flat_map(|(state, _)| state.and_earlier());
     let count = |it: &Reading| Some(it.scanned()?.items().count());
@@ -49,7 +49,7 @@ pub(super) fn suspect(tracker: &TableTracker, reading: &Reading) -> Blamed {
     }
 }
 
-/// The handovers of a table up to a state, after which it was read twice.
+/// Each [`Handover`] of a table up to the state `latest`.
 fn handovers(tracker: &TableTracker, latest: State) -> impl Iterator<Item = Handover<'_>> {
     let is_steady = tracker.is_stable(latest);
     let states = latest.and_earlier().filter(move |_| is_steady);
@@ -65,7 +65,7 @@ fn handovers(tracker: &TableTracker, latest: State) -> impl Iterator<Item = Hand
 }
 
 impl<'t> Handover<'t> {
-    /// What a key held before and after, if the path has changed it.
+    /// What a key held before and after, if the operation has changed it.
     fn change(&self, tracker: &TableTracker, key: &Value) -> Option<[Option<&'t Value>; 2]> {
         let [before, after, again] = self.source_scans.map(|it| it.item(key));
         let (before, after) = (before?, after?);
@@ -82,12 +82,12 @@ impl<'t> Handover<'t> {
     }
 }
 
-/// Who is blamed if a path has changed a key of a table, in this state or in an earlier one.
+/// What is blamed if a [`Handover`] has changed a key of a table, in this state or in an earlier one.
 pub fn changer(tracker: &TableTracker, state: State, key: &Value) -> Result<Option<Blamed>, Lack> {
     if tracker.is_unsettled(state) {
         return Err(Lack::Reading(state));
     }
-    // A table that can no longer be read has no items to compare.
+    // A null key means that the whole read has failed. Blame the operation after which the table became unreadable.
     let readings = tracker.readings(state);
     if key.is_null()
         && let Some(Some(last)) = readings.last().map(|it| &it.source_scan)

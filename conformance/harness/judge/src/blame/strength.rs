@@ -1,11 +1,13 @@
-//! Determines how strong the evidence for a failure is.
+//! Determines how strong the evidence for a failure is. A *clause* is one rule of DynamoDB's behaviour, such as
+//! ITEM-024, and its *strength* says how well documentation and measurements support it.
 //!
 //! A case is reported under the first clause that it cites. If that clause is only inferred, a failure counts as
 //! weak evidence. But wrong items also violate the documented guarantee of their backup, export or import, and the
 //! strength of that guarantee then applies instead.
 //!
-//! Wrong items stay weak only where the sources disagree on which are right, as for a write at the very instant of a
-//! restore. What is lost is never weak. A call that only prepares a case is blamed under its own clause.
+//! Wrong items stay weak evidence only where the sources disagree on which items are right, as for a write at the very
+//! instant of a restore. Lost data is never weak evidence. A call that only prepares a case is reported under its own
+//! clause.
 
 use lookback_case_format::case::Case;
 use lookback_case_format::corpus::{Corpus, Strength};
@@ -73,8 +75,8 @@ impl CaseEvidence {
     /// Finds a well supported clause that wrong data violates, and returns its strength and id. Returns `None` if there
     /// is none, or if the case's own expectations are already well supported.
     ///
-    /// Such a clause says which items are right, and not which requests must be accepted. The guarantee of a path is
-    /// about its table: which indexes a copy has is for the case's own evidence to say.
+    /// Such a clause says which items are right, and not which requests must be accepted. The guarantee of a recovery
+    /// path covers only the table, so a failed read of an index rests on the case's own evidence.
     pub fn stronger_clause(&self, wrong: &KnownFinding) -> Option<(Strength, &str)> {
         let is_of_index = wrong.step.kind == StepKind::Items { reads_index: true };
         if wrong.kind == Kind::NotReturned || (is_of_index && wrong.is_failed_read) {
@@ -88,16 +90,16 @@ impl CaseEvidence {
         clauses.find(|(strength, _)| self.case_strength.is_weak() && !strength.is_weak())
     }
 
-    /// Like [`Self::stronger_clause`], for the first data difference of a failure that has such a clause.
-    /// A difference that a live table shows too violates the clause of live reads, a crash that of responses, and a
-    /// loss that by which a table, a backup or an item lasts.
+    /// Like [`Self::stronger_clause`], for the first data difference of a failure that has such a clause. A difference
+    /// that the source table shows too violates `LIVE_READS_CLAUSE`, and a crash violates `RESPONSE_CLAUSE`. A loss
+    /// violates the clause that says that tables, backups or items persist.
     pub fn stronger_clause_for_failure(&self, failure: Option<&Findings>) -> Option<(Strength, &str)> {
         if matches!(failure?.first()?.step.kind, StepKind::Crash(_)) {
             return self.response.map(|it| (it, RESPONSE_CLAUSE));
         }
         let mut data = failure?.counted();
         data.retain(|it| it.tier() == Some(Tier::Data));
-        // A path's own fault decides, even beside one of the live table.
+        // A fault of a recovery path takes precedence over one of the live table.
         if data.iter().any(|it| it.recovery_path().is_some()) {
             data.retain(|it| !it.blamed.is_live_table());
         }
@@ -132,8 +134,8 @@ impl CaseEvidence {
         Weight::of(&findings, &self.case_clause, self.strength(failure))
     }
 
-    /// The clause of what went wrong, in a case that cites other promises first: the one that the difference names,
-    /// that of a generated write or of live reads, or the guarantee of one of several recovery paths.
+    /// The clause that the failed step breaks, which may differ from the one that the case is about. It is the clause
+    /// that the finding names, that of a preparing write or of live reads, or that of one of the case's recovery paths.
     pub fn clause_of_failed_step<'c>(&self, case: &'c Case, failure: &'c Findings) -> Option<&'c str> {
         let paths = recovery_paths::all_of(case);
         let findings = failure.counted();
@@ -169,8 +171,8 @@ impl CaseEvidence {
 
     /// How well the clause that this failure violates is supported.
     fn strength(&self, failure: Option<&Findings>) -> Strength {
-        // The records of a case are evidence for its steps. A relation, which is of no one step, has only that of its
-        // own clause.
+        // The evidence of a case supports only its steps. A *relation*, a rule that all responses must satisfy, belongs
+        // to no step, so it is no stronger than its own clause.
         let of_finding = |finding: &Finding| {
             let is_relation = finding.step.index.is_none();
             let cited = self.cited.iter().find(|(_, id)| Some(id) == finding.clause.as_ref());

@@ -1,7 +1,12 @@
-//! Finds whose fault a wrong item is, by following it back from table to table for as long as the one before had it
-//! wrong too.
+//! Finds whose fault a wrong item is, by following it back from each copy to its source for as long as the source had
+//! the item wrong too.
 //!
-//! What a table had is known from its *source scan*: a reading of it before it was backed up or exported.
+//! Suppose that table A is backed up and restored as B, B is exported, and the export lacks an item. If B had the item,
+//! the export is blamed. If only A had it, the backup is. If A lacked it too, the *live table* A is: its ordinary
+//! writes or reads are broken.
+//!
+//! What a table had is known from its *source scan*, a scan made before it was backed up or exported. Where there is no
+//! such scan, a *twin* serves instead: a new table on which the same writes are replayed.
 
 use std::collections::BTreeMap;
 
@@ -25,8 +30,8 @@ pub enum BlamedRead<'a> {
     Export(&'a str),
 }
 
-/// Whose fault each wrong item is. [`Blamed::Step`] is the subject's own: that of its path, or of the live table that
-/// it is.
+/// Whose fault each wrong item is. [`Blamed::Step`] means the subject itself: the recovery path that has produced it,
+/// or the subject as a live table.
 pub fn blames(
     tracker: &TableTracker,
     subject: BlamedRead<'_>,
@@ -40,7 +45,7 @@ pub fn blames(
         }
         BlamedRead::Export(arn) => (None, tracker.source_of_export(arn)),
     };
-    // Where an import has brought nothing at all, a few items in a live table settle the matter.
+    // If an import has brought no item at all, it is to blame as soon as a twin can store a few of the items.
     if let Some((state, source)) = state.zip(source)
         && is_upload(source)
         && tracker.write_count(state) == 0
@@ -50,17 +55,17 @@ pub fn blames(
         return Ok(vec![Blamed::Step; compared.wrongs.len()]);
     }
     let mut tracer = Tracer { tracker, expected, nearest: BTreeMap::new() };
-    let own = source.map_or(Blamed::LiveTable, |it| Blamed::Path(it.path));
+    let of_subject = source.map_or(Blamed::LiveTable, |it| Blamed::Path(it.path));
     let blames = compared.wrongs.iter().map(|wrong| {
         let blamed = match (subject, state, source) {
             (_, Some(state), _) => tracer.table(state, ItemSymptom::of(wrong))?,
             // No live table explains a file that cannot be read.
-            (BlamedRead::Export(_), ..) if wrong.found == FoundItem::Failure => own,
+            (BlamedRead::Export(_), ..) if wrong.found == FoundItem::Failure => of_subject,
             (_, _, Some(source)) if source.path == RecoveryPath::Incremental => tracer.record(source, wrong)?,
             (_, _, Some(source)) => tracer.source(source, None, ItemSymptom::of(wrong))?,
             _ => Blamed::Unjudged,
         };
-        Ok(if blamed == own { Blamed::Step } else { blamed })
+        Ok(if blamed == of_subject { Blamed::Step } else { blamed })
     });
     blames.collect()
 }
@@ -69,7 +74,7 @@ fn is_upload(source: &CopySource) -> bool {
     source.path == RecoveryPath::Import && source.states.is_empty()
 }
 
-/// One item as a table or an export has it wrong.
+/// How one item is wrong in a table or an export.
 #[derive(Clone, Copy)]
 struct ItemSymptom<'a> {
     key: &'a Value,
@@ -112,12 +117,12 @@ impl<'t> Tracer<'t> {
         let Some(source) = tracker.source_of(state) else {
             return Ok(of_live_table(tracker, state, symptom.key));
         };
-        let own = Blamed::Path(source.path);
+        let own_path = Blamed::Path(source.path);
         let blamed = match is_upload(source) || tracker.is_written(state, symptom.key) {
-            true => own,
+            true => own_path,
             false => self.source(source, Some(state), symptom)?,
         };
-        if blamed != own {
+        if blamed != own_path {
             return Ok(blamed);
         }
         if let Some(blamed) = self.expiry(state, symptom)? {
@@ -129,14 +134,14 @@ impl<'t> Tracer<'t> {
         // A write to one key may damage another.
         let needs_twin = is_upload(source) || tracker.write_count(state) > 0;
         if !needs_twin {
-            return Ok(own);
+            return Ok(own_path);
         }
         let twin = tracker.twin(state, false)?;
         Ok(match self.shows(twin, Some(state), symptom)? {
             Some(true) => of_live_table(tracker, state, symptom.key),
             // The write to the copy may have met a fault.
             Some(false) if tracker.has_faults && tracker.is_written(state, symptom.key) => Blamed::Unjudged,
-            Some(false) => own,
+            Some(false) => own_path,
             None if tracker.is_misanswered(state, symptom.key) && !symptom.found.is_empty() => Blamed::MisansweredWrite,
             None => Blamed::Unjudged,
         })
@@ -154,7 +159,7 @@ impl<'t> Tracer<'t> {
             let is_shown = self.shows(tracker.twin(state, false)?, Some(state), symptom)?;
             return Ok((is_shown == Some(true)).then_some(Blamed::LiveTable));
         }
-        // An item that is gone after it had a wrong time to live is the fault of whoever gave it that.
+        // If an item has expired because its time to live was wrong, blame whatever made that attribute wrong.
         let is_missing = symptom.found.is_empty() && symptom.expected.is_some();
         if !is_missing {
             return Ok(None);
@@ -172,7 +177,7 @@ impl<'t> Tracer<'t> {
         self.table(last_seen, cause).map(Some)
     }
 
-    /// Whose fault it is that a full export, or the table `copy`, has brought a symptom from its source.
+    /// Whose fault a symptom of a full export, or of the table `copy`, is, judging by the scan of its source.
     fn source(
         &mut self,
         source: &'t CopySource,
@@ -182,17 +187,17 @@ impl<'t> Tracer<'t> {
         if !self.tracker.is_ambiguous(source) {
             return self.nearest_source(source, &source.states, copy, symptom);
         }
-        // The case means a table whose writes agree with what it expects of this key. All of those have to lead to the
-        // same blame.
+        // Several deleted tables may have left this SYSTEM backup. The candidates are those whose writes agree with
+        // what the case expects of this key, and all candidates have to lead to the same blame.
         let is_wanted = symptom.expected.is_some() || symptom.found.is_empty();
         let agrees = |state: &State| match self.tracker.effect(*state, symptom.key) {
             KeyEffect::Absent => !is_wanted,
             KeyEffect::Item(_) | KeyEffect::SomeItem => is_wanted,
             KeyEffect::Misanswered | KeyEffect::Unknown => true,
         };
-        let is_open = symptom.key.is_null() || !source.states.iter().any(agrees);
+        let tries_all_states = symptom.key.is_null() || !source.states.iter().any(agrees);
         let mut blames = Vec::new();
-        for state in Vec::from_iter(source.states.iter().filter(|it| is_open || agrees(it))) {
+        for state in Vec::from_iter(source.states.iter().filter(|it| tries_all_states || agrees(it))) {
             blames.push(self.nearest_source(source, std::slice::from_ref(state), copy, symptom)?);
         }
         blames.dedup();
@@ -271,7 +276,8 @@ impl<'t> Tracer<'t> {
         self.passed_on(source, Some(is_shown), state, symptom)
     }
 
-    /// The blame for a symptom of a path, given whether the source scan of its source `state` shows it too.
+    /// The blame for a symptom of a copy or an export. `is_shown` says whether the scan of its source `state` has the
+    /// symptom too, in which case the search continues at the source.
     fn passed_on(
         &mut self,
         source: &CopySource,
@@ -281,14 +287,13 @@ impl<'t> Tracer<'t> {
     ) -> Result<Blamed, Lack> {
         Ok(match is_shown {
             Some(true) if self.tracker.reads_first => self.table(state, symptom)?,
-            // A late reading may show what the path has done to its source.
+            // A scan made after the backup or export proves nothing, because that job may have damaged its source.
             Some(true) | None => Blamed::Unjudged,
             Some(false) => Blamed::Path(source.path),
         })
     }
 
-    /// Who is blamed if the source has come to show a symptom after its source scan was read, and perhaps before the
-    /// path got it.
+    /// What is blamed if the symptom has appeared in the source table only after its first scan.
     fn later(&self, state: State, symptom: ItemSymptom<'_>) -> Result<Option<Blamed>, Lack> {
         if self.tracker.is_unsettled(state) {
             return Err(Lack::Reading(state));
@@ -340,7 +345,7 @@ impl<'t> Tracer<'t> {
         })
     }
 
-    /// Where the service has chosen the instant, the case means the state that is nearest to what it expects.
+    /// Of the states that the service may have captured, the one nearest to the expected items, with its scan.
     fn nearest(&mut self, states: &'t [State]) -> Result<Option<(State, &'t SourceScan)>, Lack> {
         if let Some(known) = self.nearest.get(states) {
             return Ok(*known);

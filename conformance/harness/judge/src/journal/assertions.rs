@@ -1,8 +1,8 @@
-//! Gives a finding the clause of the assertion that it breaks.
+//! Gives a finding the *clause* (the id of a DynamoDB rule) that the failed expectation of its step checks.
 //!
-//! The API says what a member of a response is for, so [the table](lookback_case_format::knowledge) has the rule of one
-//! that is missing or malformed. Why a request has to be rejected, which entries a listing has, or which value a case
-//! has led up to, only the step knows.
+//! If a field of a response is missing or malformed, [a general table](lookback_case_format::knowledge) has the rule
+//! for that field. But only the step knows why its request has to be rejected, which entries a listing must have, or
+//! which value the earlier steps should have produced. Those findings get the clause of the step, or else of its case.
 
 use lookback_case_format::knowledge;
 use lookback_case_format::program::{Action, Program, flattened};
@@ -21,18 +21,18 @@ fn clause_of<'p>(program: &'p Program, finding: &Finding) -> Option<&'p str> {
     let index = finding.step.index?;
     let steps = flattened(program.steps.get(index..=index)?);
     let is_last = index + 1 == program.steps.len();
-    // What a generated program is reported under says nothing about its single steps.
-    let is_written = !program.is_random() && !program.kind.is_data_case();
+    // The clauses of a generated program say nothing about its individual steps.
+    let is_handwritten = !program.is_random() && !program.kind.is_data_case();
     let mut candidates = steps.into_iter().filter(|it| it.label() == finding.step.label);
     let step = candidates.find(|step| {
         let role = match own_clause(step) {
-            Some(_) if is_written || step.polls() => Role::Named,
+            Some(_) if is_handwritten || step.polls() => Role::Named,
             _ if is_last => Role::Last,
             _ => Role::Earlier,
         };
         is_about_assertion(step, role, finding)
     })?;
-    let of_case = program.clauses.iter().filter(|_| is_written);
+    let of_case = program.clauses.iter().filter(|_| is_handwritten);
     let wants_wording = finding.place == Place::Message;
     let mut clauses = own_clause(step).into_iter().chain(of_case);
     let clause = clauses.find(|it| knowledge::is_wording(it) == wants_wording)?;
@@ -43,7 +43,7 @@ fn own_clause(step: &Action) -> Option<&String> {
     step.call()?.clause.as_ref()
 }
 
-/// How sure it is that a step does more than prepare its case.
+/// How likely it is that a step tests the subject of its case, instead of only preparing it. The least likely is first.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Role {
     Earlier,
@@ -52,6 +52,7 @@ enum Role {
     Named,
 }
 
+/// Whether a finding is about what the step is meant to test, and not about something that it checks in passing.
 fn is_about_assertion(step: &Action, role: Role, finding: &Finding) -> bool {
     if step.wants_error() || finding.is_wrong_acceptance() {
         return finding.is_wrong_status_or_error() || finding.place == Place::Message;

@@ -5,7 +5,7 @@
 //! report shows only the writes of one wrong item. All writes are kept here nevertheless, because the code that reports
 //! the finding may later pick another of its wrong items as the example.
 //!
-//! An [`TimelineEntry`] is a request, an upload to S3 or a restart. A *change* is an entry that is no read, and so may
+//! A [`TimelineEntry`] is a request, an upload to S3 or a restart. A *change* is an entry that is no read, and so may
 //! have changed the service.
 
 use std::cell::LazyCell;
@@ -134,7 +134,7 @@ fn told_of(
 
 /// Which of the earlier calls explain a failing one.
 struct Choice {
-    /// Without it, all changes are relevant.
+    /// `None` if all changes are relevant.
     relevance: Option<Relevance>,
     /// The positions of the steps whose responses have fed the failing call, or a relevant one.
     feeding_steps: BTreeSet<usize>,
@@ -187,7 +187,7 @@ impl Choice {
         if entry.is_read() {
             let is_last = next.is_none_or(|it| it.step != entry.step);
             let position = entry.step.index;
-            // A failure report calls that by the name of its table anyway.
+            // A failure report prints a table's ARN as the table's name, so the read that returned it adds nothing.
             let is_arn_of_table = matches!(entry.bound[..], [(it, _)] if it.ends_with("/TableArn"));
             return is_last && !is_arn_of_table && position.is_some_and(|it| self.feeding_steps.contains(&it));
         }

@@ -1,5 +1,6 @@
-//! Finds the reads whose responses have fed the calls of a failure report. A request that is built from a wrong
-//! response may be wrong itself, which a reader can see only if the failure report has that response.
+//! Finds the earlier steps whose responses *feed* the calls of a failure report, through variables. For example, a
+//! restore may ask for the time that DescribeContinuousBackups has returned. If that time was wrong, so is the
+//! restore's request, which a reader can see only if the report shows the earlier response too.
 
 use std::collections::BTreeSet;
 

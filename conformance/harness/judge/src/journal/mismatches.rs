@@ -2,9 +2,9 @@
 //! continue past a failed step, so it may have several failures. `Journal::result` merges them into one outcome. A case
 //! that is *suspended* at a long wait saves them for the invocation that resumes it.
 //!
-//! A skipped comparison becomes a finding too, so that a report can say what became of each *path*: a way to recover
-//! items, such as a backup ([`RecoveryPath`]). In a case that puts items, backs them up, restores them and scans the
-//! copy, the Scan is skipped in either of two ways:
+//! A skipped comparison becomes a finding too, so that a report can say what became of each *recovery path*: a way to
+//! recover items, such as a backup ([`RecoveryPath`]). In a case that puts items, backs them up, restores them and
+//! scans the copy, the Scan is skipped in either of two ways:
 //!
 //! | what fails | the finding for the Scan | what is blamed |
 //! | --- | --- | --- |
@@ -31,7 +31,7 @@ use serde_json::Value;
 use super::{Fact, Gap, Journal, Stop, Weight};
 use crate::stored::{Failure, finding_of};
 
-/// The operations that set up a table, and are no part of any path.
+/// The operations that set up a table, and are no part of any recovery path.
 const TABLE_CHANGES: [Operation; 3] = [CreateTable, UpdateTable, UpdateTimeToLive];
 
 /// What has gone wrong in a case so far.
@@ -315,8 +315,8 @@ pub fn blocks_recovery(program: &Program, index: Option<usize>, step: &Action, f
 }
 
 /// Whether a failed read may have nothing to do with a recovery. That is so if it reads a live table. If it reads a
-/// copy, the runner decides what to blame by a *source scan request* to the live table. The recovery is then not blamed
-/// if that request has failed too, or has decided nothing (`Unjudged`).
+/// copy, the runner repeats the read on a live table. The recovery is then not blamed if that read has failed too, or
+/// has decided nothing (`Unjudged`).
 fn may_be_fault_of_live_table(program: &Program, index: Option<usize>, read: &Action, finding: &Finding) -> bool {
     finding.blamed.is_live_table()
         || finding.blamed == Blamed::Unjudged
@@ -327,7 +327,7 @@ fn may_be_fault_of_live_table(program: &Program, index: Option<usize>, read: &Ac
 /// are those of `failure`, then those that `run` has for earlier steps, and then the comparison of items that the
 /// failure has prevented.
 ///
-/// If the failure has blocked a recovery, this also adds its step to `run.trail.blocking_steps`.
+/// If the failure has blocked a recovery, this also adds its step to `run.check_log.blocking_steps`.
 pub fn failure_up_to_step(
     program: &Program,
     failed_index: Option<usize>,

@@ -1,4 +1,5 @@
-//! What the other reads of a table have to return, given its Scan.
+//! Derives from the Scan of a table what its other reads have to return: the entries of an index, and the keys to look
+//! up.
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,8 @@
 //! Which versions of recently written items a backup or export may hold.
 //!
-//! A backup or export may read its items within a band around the time that it reports or was asked for
-//! (CONSISTENCY-005). Each item may independently have any version that it had within the window.
+//! A backup or export may read its items at any instant of a *tolerance window* around the time that it reports or was
+//! asked for (CONSISTENCY-005). So if an item is overwritten within that window, both the old and the new version are
+//! right. Each item may independently have any version that it had within the window.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

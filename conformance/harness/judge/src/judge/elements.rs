@@ -1,4 +1,5 @@
-//! Finds the wrong elements of a map, list or set, so that the repair of one does not hide the loss of another.
+//! Finds the wrong elements of a map, list or set. Two builds are compared element by element, so that a build which
+//! fixes one element and loses another still shows a regression.
 
 use std::collections::BTreeSet;
 
@@ -75,6 +76,7 @@ fn compare_lists(expected: &[Canonical], found: &[Canonical]) -> Vec<(Address, D
     places.chain(extra.map(|it| (vec![it.to_string()], Damage::Other))).collect()
 }
 
+/// Puts `name` in front of each address.
 fn below(name: &str, mut places: Vec<(Address, Damage)>) -> Vec<(Address, Damage)> {
     for (address, _) in &mut places {
         address.insert(0, name.to_owned());

@@ -11,9 +11,9 @@ use super::export::ExportCheck;
 pub struct ExportContent {
     /// For generated data, lines are streamed into this check instead of being collected.
     pub check: Option<ExportCheck>,
-    /// The format that the export was asked for. Without it, the names of the files say.
+    /// The format that the export was asked for. If it is unknown, the name of each file decides.
     pub format: Option<Format>,
-    /// Whether it has written JSON instead of Ion. Its items are compared all the same.
+    /// Whether the export has written JSON instead of Ion. Its items are still compared.
     pub has_other_format: bool,
     pub items: Vec<Value>,
     pub records: Vec<Value>,

@@ -1,4 +1,6 @@
 //! Checks the files of an export against its manifests, and against what was asked for.
+//!
+//! An `export` step sums up all files in one JSON *document*, with fields such as `/summary`, `/files` and `/data`.
 
 use lookback_client::s3::FetchedObject;
 use lookback_files::limits::Exceeded;
@@ -83,7 +85,7 @@ impl Inconsistencies {
     }
 }
 
-/// Where the way from the description of an export to the list of its data files ends.
+/// The broken link in the chain from DescribeExport, through the summary manifest, to the manifest of the data files.
 #[derive(Clone, Copy)]
 pub enum DeadEnd {
     UnnamedSummary,
@@ -105,7 +107,7 @@ impl DeadEnd {
     }
 }
 
-/// A service that ignores the format has not written what was asked for, whatever it calls its files.
+/// The format that an export request has asked for. The files are judged by it, whatever their names suggest.
 pub fn requested_format(asked: &Value) -> Format {
     match asked.text("ExportFormat") {
         Some("ION") => Format::Ion,
@@ -113,7 +115,8 @@ pub fn requested_format(asked: &Value) -> Format {
     }
 }
 
-/// No live table explains the format of a file.
+/// The finding for an export that has ignored ExportFormat. The source table cannot cause that, so the export is
+/// blamed.
 pub fn other_format(asked: Option<&Value>) -> Finding {
     let period = asked.and_then(|it| it.get("IncrementalExportSpecification"));
     Finding {
@@ -122,8 +125,8 @@ pub fn other_format(asked: Option<&Value>) -> Finding {
     }
 }
 
-/// Makes a description name the bucket and the prefix that the export was asked to write to, because its files must be
-/// there. Returns where it has named others.
+/// Overwrites the bucket and the prefix in an export's description with those of the request, because the files must be
+/// there. Returns a finding for each that was different.
 pub fn correct_destination(asked: Option<&Value>, description: &mut Value) -> Vec<Finding> {
     let mut differences = Vec::new();
     for field in ["S3Bucket", "S3Prefix"] {
@@ -151,10 +154,10 @@ pub fn correct_destination(asked: Option<&Value>, description: &mut Value) -> Ve
     differences
 }
 
-/// A kind of file of an export, by its pointers in the document of the step.
+/// A kind of file of an export, as JSON pointers into the step's document.
 struct ExportFile {
     name: &'static str,
-    /// This is null unless there is such a file.
+    /// The document has a value at this pointer only if there is such a file.
     proof: &'static str,
     /// The beginnings of the pointers that are about its content.
     contents: &'static [&'static str],
@@ -175,11 +178,11 @@ impl AbsentFiles {
         Self(EXPORT_FILES.iter().filter(is_absent).collect())
     }
 
-    /// Lets a finding about the content of such a file be told as its absence.
+    /// If a finding is about the content of an absent file, makes the failure report say that the file is missing.
     pub fn explain(&self, finding: &mut Finding) {
         let pointer = finding.pointer().unwrap_or_default();
-        let has_it = |file: &&&ExportFile| file.contents.iter().any(|it| pointer.starts_with(it));
-        if let Some(file) = self.0.iter().find(has_it) {
+        let is_about_file = |file: &&&ExportFile| file.contents.iter().any(|it| pointer.starts_with(it));
+        if let Some(file) = self.0.iter().find(is_about_file) {
             let absence = Finding::at(file.name, Wanted::words("to exist"), Got::Nothing);
             finding.plainer = Some(absence.into());
         }

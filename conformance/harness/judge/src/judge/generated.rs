@@ -1,4 +1,5 @@
-//! Compares a stream of items with the expected ones, key by key.
+//! Compares the items that a read returns with those of a generated dataset, key by key. It works page by page, and
+//! keeps only the wrong items, because a dataset may be large. It also words how two items differ.
 
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
@@ -20,7 +21,7 @@ use super::wrong::{ComparedItems, FoundItem, Wrong};
 
 /// The longest key, name or value that a difference shows as JSON, in characters.
 pub(super) const DISPLAYED_CHARS_MAX: usize = 120;
-/// A longer one is shown in its plain form, of which this much is kept.
+/// A longer value is shown in the compact notation of `plain`, cut to this many characters.
 const PLAIN_CHARS_MAX: usize = 600;
 
 /// The wrong items of one read, each with its key.
@@ -45,7 +46,7 @@ impl WrongItemTally {
         self.0.push((Some(key.clone()), wrong));
     }
 
-    /// Adds what is wrong with no key in particular.
+    /// Adds a problem that belongs to no key, such as a rejected read.
     pub fn add_failure(&mut self, mismatch: Mismatch, wanted: Wanted, got: Got) {
         self.0.push((None, Wrong::of_read(mismatch, wanted, got)));
     }
@@ -88,7 +89,7 @@ pub fn item_json(item: &Item) -> Value {
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct Page {
-    /// `None` for a malformed one.
+    /// `None` stands for a malformed item.
     pub items: Vec<Option<AnswerItem>>,
     pub last_evaluated_key: Option<Value>,
 }

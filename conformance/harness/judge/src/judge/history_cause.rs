@@ -1,7 +1,7 @@
 //! Says in a few words what the wrong items of a backup or an export have in common.
 //!
-//! Many cases fill their table with one fixed *history*: rounds of writes. For these, it is known what has written each
-//! item.
+//! Many cases fill their table with the same fixed *history*: several rounds of writes. So it is known which request
+//! has written each item, and a report can say "deleted items return" or "later writes are in it".
 
 use std::collections::BTreeSet;
 
@@ -14,10 +14,10 @@ use serde_json::Value;
 
 use crate::judge::wrong::Wrong;
 
-/// The cause of the `wrongs` of a step that expects these items. `None` if those are not the history's, or there is no
-/// one cause.
+/// The common cause of the `wrongs` of a step. `None` if the `expected` items do not come from the fixed history, or if
+/// there is no single cause.
 pub(crate) fn common_cause(expected: &[Value], wrongs: &[&Wrong]) -> Option<String> {
-    // Any other case is told apart without building the history.
+    // Return early for any other case, without building the history.
     expected.first().and_then(key_of)?;
     let round = round_that_leaves(expected)?;
     let keys: Vec<HistoryKey> = wrongs.iter().map(|it| key_of(&it.key)).collect::<Option<_>>()?;
@@ -56,7 +56,7 @@ pub(crate) fn common_cause(expected: &[Value], wrongs: &[&Wrong]) -> Option<Stri
     }
     let operations = BTreeSet::from_iter(last_writes.iter().map(|it| it.operation));
     if let [operation] = Vec::from_iter(operations)[..] {
-        // Batches wrote these, but a copy is more likely to lose some of them for their number.
+        // Batches wrote the group `many`, but the number of its items is a likelier cause than the operation.
         let are_of_many = keys.iter().all(|(group, _)| group == "many");
         return (!are_of_many).then(|| format!("what {operation} wrote is {fate}"));
     }

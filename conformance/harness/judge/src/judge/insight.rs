@@ -1,4 +1,8 @@
-//! Says why many items are wrong at once, so that a report can name the first thing that went wrong.
+//! Finds an *insight*: one explanation of why many items are wrong at once, such as an unreadable data file. A report
+//! can then name the first thing that went wrong.
+//!
+//! A *fixed scenario* is a case `data-*/story-*`, whose keys and notes say how each item was written. The *document* of
+//! an export is the JSON in which its step sums up the files.
 
 use std::collections::BTreeSet;
 
@@ -52,11 +56,11 @@ pub fn of_failure(finding: &Finding, answer: &Answer) -> Option<Insight> {
     let has_failed = text("ExportStatus").or(text("ImportStatus")) == Some("FAILED");
     let [code, message] =
         ["FailureCode", "FailureMessage"].map(|it| shortened(text(it).unwrap_or_default(), KEPT_CHARS_MAX));
-    let is_told = !(code.is_empty() && message.is_empty());
-    (has_failed && is_told && finding.pointer()?.ends_with("Status")).then_some(Insight::Failure { code, message })
+    let has_reason = !(code.is_empty() && message.is_empty());
+    (has_failed && has_reason && finding.pointer()?.ends_with("Status")).then_some(Insight::Failure { code, message })
 }
 
-/// Whether an export without a file manifest has returned items that may be another's.
+/// Whether the surplus items of an export without a file manifest may come from the files of another export.
 pub fn of_neighbours(export: &Value, compared: &ComparedItems) -> Option<Insight> {
     let has_manifest = export.text("files_text").is_some();
     let folder = export.text("folder").unwrap_or_default();
@@ -66,8 +70,8 @@ pub fn of_neighbours(export: &Value, compared: &ComparedItems) -> Option<Insight
     (!has_manifest && has_foreign_file && has_surplus).then_some(Insight::NoManifest)
 }
 
-/// What the keys of a history or a fixed scenario say about the wrong items that lead the report. `note` and `list` are
-/// those of the step.
+/// What the keys of the first-reported wrong items reveal, in a fixed scenario or a case with the fixed history (see
+/// `history_cause`). `note` and `list` are the step's note and its expected items.
 pub fn of_fixed_scenario(
     program: &Program,
     note: Option<&str>,
@@ -104,13 +108,14 @@ pub fn of_rejection(program: &Program, step: &Action, finding: &Finding) -> Opti
     Some(Insight::cause(format!("the service rejects {subject}")))
 }
 
-/// A fixed scenario says what it has joined, where an export is right and the records that it is compared with are not.
+/// For an export that is right while its expected records are not: the note in which a fixed scenario says where those
+/// records come from.
 pub fn of_joined(program: &Program, step: &ExportStep) -> Option<Insight> {
     let subject = step.note.as_ref().filter(|_| program.kind.is_fixed())?;
     Some(Insight::cause(format!("the expected records come from {subject}")))
 }
 
-/// What the wrong items of a dataset that lead the report have in common.
+/// What the first-reported wrong items of a generated dataset have in common.
 pub fn of_generated(dataset: &Dataset, compared: &ComparedItems, blames: &[Blamed]) -> Option<Insight> {
     // Other reads return only a part of the items.
     let is_whole = compared.place == Place::Read(Read::default()) && !compared.is_aborted;

@@ -33,12 +33,12 @@ pub struct ListedItems {
 struct Unmatched {
     key: Value,
     value: Value,
-    /// Of a description of the mismatch that is never shown. Files of known failures hold it, so that text must not
-    /// change.
+    /// The checksum of a description of the mismatch, which is never shown. Files of known failures hold the checksum,
+    /// so that description must not change.
     checksum: String,
 }
 
-/// What a list consists of.
+/// How to handle the elements of a list, which are either items or export records.
 struct ListElement {
     noun: &'static str,
     /// Describes the first thing that differs between two elements, of which the label names the expected one.
@@ -59,7 +59,8 @@ const RECORD: ListElement = ListElement {
 };
 
 impl ListElement {
-    /// An expected element that is missing, or else the words for its `change` and what was found instead.
+    /// The `Wrong` for an expected element without an equal counterpart. It is missing, unless `change` has the words
+    /// for the difference and the element that was found instead.
     fn lacking(
         &self,
         key: Value,

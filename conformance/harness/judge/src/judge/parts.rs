@@ -1,4 +1,5 @@
-//! Takes wrong items apart, so that one more wrong attribute shows in an item that was wrong already.
+//! Splits wrong items into *parts*: single attributes or elements. Two builds are compared part by part, so that a
+//! newly wrong attribute shows even in an item that was already wrong.
 
 use std::sync::Arc;
 
@@ -18,7 +19,7 @@ impl ComparedItems {
     /// The parts of some of this read's wrong items.
     pub(super) fn parts<'w>(&self, wrongs: impl Iterator<Item = &'w Wrong>) -> Arc<[WrongPart]> {
         let is_lack = |it: &Wrong| matches!(it.mismatch, Mismatch::Missing | Mismatch::Unreadable);
-        // A read that returns nothing is not right about the items that have to be absent.
+        // A failed or empty read is wrong as a whole, so it gets no credit for lacking the items that must be absent.
         if self.is_aborted || (self.is_all_missing() && self.wrongs.iter().all(is_lack)) {
             return wrongs.take(1).map(|it| it.part(None, &[])).collect();
         }
@@ -93,14 +94,15 @@ impl Wrong {
             }
         };
         let names = Vec::from_iter(differing_names(Some(expected), found));
-        // The words of a wrong item are about its first attribute, and lead into a long or nested value.
-        let has_words = names.len() == 1 && noun == "item";
+        // The item's own description covers only its first wrong attribute, but points into a long or nested value. So
+        // it is reused if there is only one.
+        let reuses_description = names.len() == 1 && noun == "item";
         let mut parts = Vec::new();
         for name in names {
             let [expected, found] = [expected, found].map(|it| it.get(name));
             let mut attribute = self.part(Some(&self.key), &[noun, name]);
             attribute.found_checksum = found.map(checksum_of);
-            if !has_words {
+            if !reuses_description {
                 let value = expected.map_or("nothing".to_owned(), format_brief);
                 let name = format_brief(&name.as_str().into());
                 attribute.wanted = Wanted::Words(format!("{value} in the attribute {name} of {label}"));

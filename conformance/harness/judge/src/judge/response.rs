@@ -70,7 +70,7 @@ pub fn findings(expectation: &Expectation, answer: &Answer) -> Vec<Finding> {
     findings
 }
 
-/// Whether a response has a cursor, which leads to the other items, and counts the items that it has.
+/// Whether a page is consistent: it has a cursor to the remaining items, and its Count matches its Items.
 fn is_sound_page(answer: &Answer) -> bool {
     let items = answer.at("/Items").and_then(Value::as_array);
     answer.at("/LastEvaluatedKey").is_some_and(Value::is_object)

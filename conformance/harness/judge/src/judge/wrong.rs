@@ -1,4 +1,5 @@
-//! The wrong items of one comparison, and the findings that they make once each is blamed.
+//! The result of comparing one read or export with the expected items. It keeps each wrong item until `blame` has
+//! decided whose fault that is, and then groups the items into findings.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +20,7 @@ pub struct Wrong {
     pub found: FoundItem,
     pub wanted: Wanted,
     pub got: Got,
-    /// For a listed item, what identifies it in expectations.
+    /// For an item that the step lists, what identifies it in a file of known failures.
     pub checksums: Vec<String>,
 }
 
@@ -168,8 +169,7 @@ impl ComparedItems {
         lookup.or(self.requests.first()).map(|(request, _)| request)
     }
 
-    /// The wrong items by whose fault they are. Those of the step's own path come first, and those of the live table
-    /// last.
+    /// The wrong items, grouped by what is blamed, in the order of [`Blamed`]: the step itself comes first.
     fn by_blame(&self, blames: &[Blamed]) -> BTreeMap<Blamed, Vec<&Wrong>> {
         let mut groups = BTreeMap::<_, Vec<_>>::new();
         let (count, has_blames) = (self.wrongs.len(), !blames.is_empty());
@@ -190,7 +190,7 @@ impl ComparedItems {
                 _ => self.one_for_each_item(&wrongs),
             };
             kinds.into_iter().filter_map(move |(alike, kind)| {
-                // Among one more than the expectations know, at least one is new.
+                // Known failures record at most `EXACT_COUNT_MAX` items exactly, so one more includes a new one.
                 let (first, kept) = (alike.first()?, EXACT_COUNT_MAX as usize + 1);
                 Some(Finding {
                     items: alike.iter().take(kept).map(|it| it.item()).collect(),

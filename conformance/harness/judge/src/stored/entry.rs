@@ -1,4 +1,5 @@
-//! A known difference as expectations hold it: `TIER | STEP | LOCATION`.
+//! Identifies a finding in *expectations*, a user's file of known failures. Each entry is `TIER | STEP | LOCATION`,
+//! such as `behaviour | steps/2 DescribeBackup | /BackupDescription/BackupDetails/BackupSizeBytes absent`.
 //!
 //! The step ends with who is blamed. For a wrong HTTP status, the location ends with the returned error type. For wrong
 //! items, it ends with a checksum of the difference, so that a new loss of data in the same step makes a new entry, or
@@ -18,7 +19,7 @@ const SKIPPED_CHECK: &str = "unjudged";
 const ABSENT: &str = "absent";
 const ALL: &str = "all";
 
-/// What is the same of a finding in every run.
+/// The parts of a finding that are the same in every run.
 #[derive(Clone, Debug)]
 pub struct KnownFinding {
     /// `None` for a check that could not be made.
@@ -62,8 +63,8 @@ impl KnownFinding {
         }
     }
 
-    /// Whether the blame of this known entry allows for that of a found one. Items that the live table had wrong do not
-    /// allow for a path's.
+    /// Whether the blame of this known entry covers that of a `found` one. A known defect of the live table does not
+    /// excuse items that a recovery path has lost.
     pub fn allows_blame_of(&self, found: &Self) -> bool {
         let is_open = matches!(self.blamed, Blamed::Step | Blamed::Unjudged);
         let is_loss = found.tier == Some(Tier::Data) && found.recovery_path().is_some();
@@ -77,7 +78,7 @@ impl KnownFinding {
             && self.kind.mismatch() == Some(Mismatch::Missing)
     }
 
-    /// A listed item that is changed has two: one for the missing, and one for the extra item.
+    /// The entries of a finding. A changed listed item has two: one for the missing item, and one for the extra item.
     pub fn all_of(finding: &Finding) -> Vec<Self> {
         let is_data = finding.tier() == Some(Tier::Data);
         let is_in_field = finding.pointer().is_some_and(|it| !it.is_empty());
@@ -129,7 +130,7 @@ impl KnownFinding {
         let difference = Difference::words(at.unwrap_or(pointer), "", no_counts);
         let finding = finding_of(step, &difference);
         let (step_name, _) = origin_of(step);
-        // A checksum does not say whether a copy has a wrong index or none, so it counts as the lesser charge.
+        // A checksum does not say whether a copy has a wrong index or none, so assume the less severe: a failed read.
         let is_of_index = finding.step.kind == StepKind::Items { reads_index: true };
         let may_lack_index = is_of_index && finding.recovery_path().is_some();
         Self {

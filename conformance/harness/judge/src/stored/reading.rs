@@ -66,7 +66,7 @@ pub fn finding_of(main_step: &str, difference: &Difference) -> Finding {
     Finding { variants, blamed, ..finding }
 }
 
-/// The name of a step without its suffix, and whom that blames.
+/// Splits a stored step name into the name itself, and the blame that its suffix states.
 pub fn origin_of(step: &str) -> (&str, Blamed) {
     let origins = RecoveryPath::ALL.map(Blamed::Path).into_iter();
     let mut origins = origins.chain([Blamed::LiveTable, Blamed::MisansweredWrite, Blamed::Unjudged]);

@@ -1,10 +1,12 @@
-//! Finds the kind of a reason again, of which a file has only the text.
+//! Recovers the kind of a reason (why a case has neither passed nor failed) from its text, which is all that files
+//! hold.
 
 use lookback_client::Unreachable;
 use lookback_findings::finding::{Finding, Findings};
 use lookback_findings::verdict::reason::{Prerequisite, Reason, ReasonKind};
 
-/// The kinds whose text has a fixed start. That of `StateNotReached` also starts the three before it.
+/// The kinds whose text has a fixed prefix. The order matters: the prefix of `StateNotReached` also matches the three
+/// kinds before it.
 const KINDS: [ReasonKind; 18] = [
     ReasonKind::TransientStatusMissed,
     ReasonKind::TimerNotAwaited,

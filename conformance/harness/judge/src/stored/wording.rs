@@ -1,4 +1,4 @@
-//! A finding as the three strings of a [`Difference`].
+//! Writes a finding in its stored form, the three strings of a [`Difference`]: where, what was expected, and what came.
 //!
 //! A [`Failure`] names only its most severe step. A difference in another step has that step in front of its location:
 //! `steps/7 DescribeTable -> /Table/TableStatus`. Checks that could not be made are listed in the same form.

@@ -1,7 +1,8 @@
-//! The tables that an event has to leave alone, and who is blamed if one of them changes during it.
+//! Finds the *bystanders* of an event: the tables that it must not change. The event is a long wait, the deletion of a
+//! backup or a table, or a rejected request to create a table that already exists.
 //!
-//! Each is read before the event and after it. Otherwise the last path that has had the table would be blamed for all
-//! that follows.
+//! For example, DeleteBackup must not remove items from the backup's source table. The runner scans each bystander
+//! before and after the event. Otherwise a change would be blamed on the table's latest backup, restore or export.
 
 use lookback_client::Operation::{
     CreateTable, DeleteBackup, DeleteTable, ImportTable, RestoreTableFromBackup, RestoreTableToPointInTime,
@@ -11,11 +12,11 @@ use lookback_findings::finding::{Blamed, RecoveryPath, StepId};
 
 use super::{State, Table, TableTracker};
 
-/// A table in its current state, and the suspect.
+/// A table in its current state, and what is blamed if the table changes during the event.
 pub type Bystander = (State, Blamed);
 
 impl TableTracker {
-    /// The bystanders of a long wait. A copy that changes by itself has that from its path.
+    /// The bystanders of a long wait. If a copy changes by itself, the restore or import that made it is blamed.
     pub fn bystanders_of_time(&self) -> Vec<Bystander> {
         let was_read = |(state, _): &(State, &Table)| !self.readings(*state).is_empty();
         let tables = self.tables().filter(was_read);
@@ -28,8 +29,8 @@ impl TableTracker {
         let input = request.input();
         match request.operation {
             DeleteBackup => {
-                let of = input.backup_arn.as_ref().and_then(|it| self.backups.get(it)?.last());
-                let table = of.and_then(|it| self.current(*it));
+                let backed_up = input.backup_arn.as_ref().and_then(|it| self.backups.get(it)?.last());
+                let table = backed_up.and_then(|it| self.current(*it));
                 self.steady(table.map(|it| (it, Blamed::Path(RecoveryPath::Backup))))
             }
             DeleteTable => {
@@ -45,7 +46,7 @@ impl TableTracker {
         }
     }
 
-    /// The existing table that a request would create. It is a bystander once the request is rejected.
+    /// The existing table whose name a request tries to use for a new one. A rejected request must not change it.
     pub fn bystanders_of_refusal(&self, request: &Request) -> Vec<Bystander> {
         let occupied = || {
             let table = request.created_table()?;
@@ -79,16 +80,17 @@ impl TableTracker {
         }
     }
 
-    /// The DeleteTable steps that a table has lived through by a state.
+    /// The DeleteTable steps that have run during the life of a table, up to the end of this state.
     pub fn deletions_in(&self, state: State) -> &[StepId] {
         self.span(state).map_or(&[], |it| &it.deletions)
     }
 
-    /// The state that the table of an earlier one is in now.
+    /// The current state of the table that `state` belongs to.
     fn current(&self, state: State) -> Option<State> {
         Some(self.tables().nth(state.table)?.0)
     }
 
+    /// Keeps the bystanders whose scans before and after an event can be compared.
     fn steady(&self, bystanders: impl IntoIterator<Item = Bystander>) -> Vec<Bystander> {
         let is_steady = |it: &Bystander| self.readable(it.0).is_some_and(|it| !it.is_volatile);
         let bystanders = bystanders.into_iter();

@@ -1,4 +1,4 @@
-//! The facts of a journal that a tracker follows from. Nothing else changes it.
+//! The journal entries that update the table tracker. All that the tracker learns during a run comes through them.
 
 use std::sync::Arc;
 
@@ -16,17 +16,18 @@ pub enum TableEvidence {
     Wrote(Arc<Request>, bool),
     /// The response to the latest write, which was this request, is not the one that the case expects.
     Misanswered(Box<Request>),
-    /// Another request with its final response, and its time if the tracker [needs that](Tracker::needs_time_of).
+    /// A request other than a write, with its final response, and its time if [`TableTracker::needs_time_of`] asks for
+    /// it.
     Answered(Box<(Request, Answer)>, Option<f64>),
-    /// An event has taken place that had to leave these tables alone.
+    /// A wait, a deletion or a rejected request has taken place, which must not have changed these tables.
     Passed(Vec<Bystander>),
     /// A step has begun that writes no item.
     Held,
-    /// The present has become restorable.
+    /// The case waits until the latest restorable time has reached the current state of each table.
     LagPassed,
     /// A state has ended, at this time if recovery was on. With `true`, items may expire in the next one.
     Ended(State, Option<f64>, bool),
-    /// What a table has shown; `None` if it could not be read.
+    /// The result of scanning a table; `None` if it could not be read.
     Read(State, Option<Arc<SourceScan>>),
     ReadTwin(Twin, Option<Arc<SourceScan>>),
     /// What an imported table has to hold before its first write.

@@ -1,4 +1,5 @@
-//! What an export has to leave out, although the live table shows it (EXPORT-FULL-023).
+//! Applies the FilterSpecification of an export request to items of the source table (EXPORT-FULL-023). Otherwise the
+//! items and attributes that the export rightly omits would look lost.
 
 use std::collections::BTreeMap;
 

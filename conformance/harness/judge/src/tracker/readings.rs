@@ -1,12 +1,12 @@
-//! When the tables of a case are read.
+//! Decides when the runner has to scan the tables of a case, and keeps the results. Each such scan is a *reading*.
 //!
-//! A state is read before it is handed to a path, and before it ends if a path can still be asked for it. That first
-//! reading is its *source scan*. It is read again before anything else may change it, which shows what the path has
-//! done to it.
+//! A *state* (the contents of a table between two series of writes) is read before it is backed up, restored or
+//! exported. It is also read before it ends, if a later restore or export can still ask for it. The first reading of a
+//! state is its *source scan*. The table is read again before anything else may change it, which shows whether the
+//! backup, restore or export has damaged its own source.
 //!
-//! No reading lies between a job and a request that follows at once, since the case is about what happens beside that
-//! job. The source scan is then read before the job, and what changes until the next reading may be the doing of
-//! either.
+//! If a case sends a request right after starting a job, such as a backup, it tests what happens while that job runs.
+//! The runner then puts no reading between the two, so a change in the next reading may be the fault of either.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -23,13 +23,15 @@ use super::{State, TableTracker};
 pub struct Reading {
     /// `None` if the table could not be read.
     pub source_scan: Option<Arc<SourceScan>>,
-    /// Who got the state after this reading, and by which step: a path, or the live table for what has no path.
+    /// What is blamed if the next reading differs, and the step that has acted on the table in between. That is the
+    /// recovery path of a backup, restore or export, or the suspect of an event (see `bystanders`).
     pub handed_to: Option<(Blamed, StepId)>,
-    /// Whether anything else has got the table before the next reading.
+    /// Whether anything besides `handed_to` has acted on the table before the next reading.
     pub is_shared: bool,
     /// The steps that have deleted another table before the next reading.
     pub deletions: Vec<StepId>,
-    /// Whether it is the first that differs from the reading before a path. A read may go wrong by chance.
+    /// Whether this reading differs from the one before a backup, restore, export or other event. A single read may go
+    /// wrong by chance, so a further reading has to confirm the difference.
     is_unconfirmed: bool,
 }
 
@@ -38,7 +40,7 @@ impl Reading {
         self.handed_to.is_some()
     }
 
-    /// Who alone has got the table before the next reading.
+    /// What is blamed if the next reading differs. `None` if nothing, or more than one suspect, has acted on the table.
     pub fn holder(&self) -> Option<Blamed> {
         Some(self.handed_to.as_ref().filter(|_| !self.is_shared)?.0)
     }
@@ -54,7 +56,7 @@ impl Reading {
     }
 }
 
-/// Evidence that a tracker lacks, and that can still be had.
+/// A scan that is needed to decide the blame, and that the runner can still make before it asks again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Lack {
     Reading(State),
@@ -66,7 +68,7 @@ impl TableTracker {
         self.span(state).map_or(&[], |it| &it.readings)
     }
 
-    /// What a table has shown in a state; `None` if that will never be known.
+    /// The first scan of a state; `None` if there is none, and none can be made any more.
     pub fn source_scan(&self, state: State) -> Result<Option<&SourceScan>, Lack> {
         match self.readings(state).first() {
             None if self.readable(state).is_some() => Err(Lack::Reading(state)),
@@ -74,7 +76,7 @@ impl TableTracker {
         }
     }
 
-    /// Whether a reading can still show what a path has done to a state.
+    /// Whether a further reading is needed, and possible, to see if a backup or another event has changed the table.
     pub fn is_unsettled(&self, state: State) -> bool {
         let last = self.readings(state).last();
         last.is_some_and(|it| it.is_handed() || it.is_unconfirmed)
@@ -97,7 +99,7 @@ impl TableTracker {
         tables.map(|(state, _)| state).collect()
     }
 
-    /// Who alone has got a state since its last reading.
+    /// The only suspect that has acted on a state since its last reading. See [`Reading::holder`].
     pub fn holder(&self, state: State) -> Option<Blamed> {
         self.readings(state).last()?.holder()
     }
@@ -106,7 +108,7 @@ impl TableTracker {
         let Some(span) = self.span_mut(state) else {
             return;
         };
-        // A table that is not ACTIVE yet cannot be read, and no path has taken it.
+        // Replace a failed reading, such as that of a table that was not ACTIVE yet, unless a job or event followed it.
         span.readings.pop_if(|it| !it.is_handed() && it.scanned().is_none());
         let before = span.readings.last().filter(|it| it.is_handed());
         let scanned = source_scan.as_ref().filter(|it| it.failure.is_none());
@@ -120,7 +122,7 @@ impl TableTracker {
         });
     }
 
-    /// Notes who has got a table by an accepted request of this step.
+    /// Notes, in the last reading of each table concerned, that a request of this step may have acted on the table.
     pub(super) fn note_handover(&mut self, request: &Request, step: &StepId) {
         if !self.reads_first {
             return;

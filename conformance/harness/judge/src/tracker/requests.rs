@@ -1,4 +1,8 @@
-//! What each request does to the tables of a tracker.
+//! Updates the table tracker for each request of a case: which tables exist, and from which *state* of its source (the
+//! contents between two series of writes) each backup, restored table and export was made.
+//!
+//! For example, CreateBackup ties the returned ARN to the table's current state. RestoreTableFromBackup then adds a new
+//! table that has to match that state, whatever was written to the source since.
 
 use std::sync::Arc;
 
@@ -52,7 +56,7 @@ impl CopySource {
 }
 
 impl TableTracker {
-    /// The states that this request is about to end, and that a path can be asked for.
+    /// The states that this request is about to end, if a backup, restore or export has used them or can still do so.
     pub fn states_ended_by(&self, request: &Request) -> Vec<State> {
         let is_deletion = request.operation == DeleteTable;
         if !(is_deletion || request.operation.writes_items() || may_start_expiry(request)) {
@@ -73,16 +77,16 @@ impl TableTracker {
             return None;
         }
         let input = request.input();
-        let named = self.state_of_source(request);
+        let source = self.state_of_source(request);
         let (state, path) = match request.operation {
-            CreateBackup => (named?, RecoveryPath::Backup),
+            CreateBackup => (source?, RecoveryPath::Backup),
             RestoreTableFromBackup => {
-                let of = self.backups.get(input.backup_arn.as_ref()?)?.last()?;
-                (self.tables().nth(of.table)?.0, RecoveryPath::Backup)
+                let backed_up = self.backups.get(input.backup_arn.as_ref()?)?.last()?;
+                (self.tables().nth(backed_up.table)?.0, RecoveryPath::Backup)
             }
-            UpdateContinuousBackups | RestoreTableToPointInTime => (named?, RecoveryPath::PointInTime),
-            ExportTableToPointInTime if input.incremental.is_some() => (named?, RecoveryPath::Incremental),
-            ExportTableToPointInTime => (named?, RecoveryPath::Export),
+            UpdateContinuousBackups | RestoreTableToPointInTime => (source?, RecoveryPath::PointInTime),
+            ExportTableToPointInTime if input.incremental.is_some() => (source?, RecoveryPath::Incremental),
+            ExportTableToPointInTime => (source?, RecoveryPath::Export),
             _ => return None,
         };
         self.readable(state).map(|_| (state, path))
@@ -221,7 +225,7 @@ impl TableTracker {
         }
     }
 
-    /// The last states of the deleted tables that a SYSTEM backup with this ARN may be of.
+    /// The final states of the deleted tables that may have left the SYSTEM backup with this ARN.
     fn deleted_states(&self, arn: &str) -> Vec<State> {
         let is_named = |it: &Table| arn.contains(&format!("/{}/", it.name));
         let has_name = self.tables.iter().any(is_named);
@@ -239,15 +243,15 @@ impl TableTracker {
     fn note_listing(&mut self, caller: Caller, arns: &[&str], since_s: f64) {
         let mut ties = Vec::new();
         for arn in arns {
-            let mut asked = self.deleted_states(arn);
-            asked.retain(|it| self.table(*it).is_some_and(|it| it.caller == caller));
-            asked.retain(|it| {
+            let mut candidates = self.deleted_states(arn);
+            candidates.retain(|it| self.table(*it).is_some_and(|it| it.caller == caller));
+            candidates.retain(|it| {
                 let deleted_s = it.and_earlier().find_map(|it| self.span(it)?.ended_s);
                 deleted_s.is_none_or(|it| it + ROUNDING_S >= since_s)
             });
-            let mut tables = asked.iter().filter_map(|it| self.table(*it));
+            let mut tables = candidates.iter().filter_map(|it| self.table(*it));
             if tables.any(|it| it.system_backups.is_empty()) || self.tied_to(arn).is_empty() {
-                ties.extend(asked.iter().map(|it| (it.table, arn)));
+                ties.extend(candidates.iter().map(|it| (it.table, arn)));
             }
         }
         for (table, arn) in ties {
@@ -257,6 +261,7 @@ impl TableTracker {
         }
     }
 
+    /// The final states of the tables to which a listing has tied this SYSTEM backup.
     fn tied_to(&self, arn: &str) -> Vec<State> {
         let is_tied = |table: &Table| table.system_backups.iter().any(|it| it == arn);
         let tied = self.tables().filter(|(_, table)| is_tied(table));
@@ -281,7 +286,7 @@ impl TableTracker {
         self.add(request.caller, request.created_table()?, definition, Some(source)).map(drop)
     }
 
-    /// `None` if the table exists: an import that is repeated with its token makes no second one.
+    /// Adds a table. `None` if it exists already, as when an import is repeated with its token.
     fn add(
         &mut self,
         caller: Caller,

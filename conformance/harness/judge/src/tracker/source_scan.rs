@@ -1,4 +1,5 @@
-//! What a table has shown at one instant.
+//! A *source scan*: the items that a table held at one instant. The runner scans the source of a backup, restore or
+//! export, so that `blame` can see whether a wrong item was already wrong there.
 
 use std::collections::BTreeMap;
 
@@ -29,6 +30,7 @@ impl SourceScan {
         source_scan
     }
 
+    /// `is_scanned` is false for items that only a lookup by key has found.
     pub fn add(&mut self, items: Vec<Value>, is_scanned: bool) {
         if !is_scanned {
             self.hidden_items.extend(items.iter().cloned());
@@ -43,7 +45,7 @@ impl SourceScan {
         !self.hidden_items.is_empty()
     }
 
-    /// An item without its key attributes is known by all that it has.
+    /// The key of an item, or all its attributes if it lacks a key attribute.
     fn identity(&self, item: &Value) -> Canonical {
         canonical_key(&self.key_names, item).unwrap_or_else(|| canonical_item(item))
     }
@@ -57,7 +59,7 @@ impl SourceScan {
         self.entries.contains_key(key)
     }
 
-    /// Like [`Self::entry`], also for what a case expects by other attributes than the key.
+    /// Like [`Self::entry`], but a partial item without the key attributes is searched for by the attributes it has.
     pub fn find(&self, part: &Value) -> Option<&Vec<Value>> {
         let has_part = |entry: &&Vec<Value>| entry.iter().any(|it| has(part, it));
         match key_of(&self.key_names, part) {
@@ -86,8 +88,8 @@ impl SourceScan {
         repeated.filter_map(|it| key_of(&self.key_names, it))
     }
 
-    /// The number of attributes that only the source scan has, or only `expected`. A defect may change every item, so
-    /// their number would not tell two states apart.
+    /// The number of attributes that only the source scan has, or only `expected`. Counting whole items would not
+    /// distinguish two states if a defect has changed every item.
     pub fn distance(&self, expected: &[Value]) -> usize {
         let mut surplus = BTreeMap::<_, isize>::new();
         let own = self.items().map(|it| (it, 1));

@@ -1,7 +1,8 @@
-//! A *twin* is a new live table that gets the writes of another, up to one of its states.
+//! Builds the recipe for a *twin*: a new, ordinary table on which the runner replays the writes of another table.
 //!
-//! It is the source scan where no live table has been in that state: for an import, for a copy that was written to, and
-//! for other reads than a Scan. It does not depend on when it is made, so it is made only after wrong items.
+//! Suppose that a case restores a table, updates an item in the copy, and finds that item wrong. No source table ever
+//! had the updated item. If a twin has it wrong too, UpdateItem is at fault, and not the restore. Twins also serve for
+//! imports, and for reads other than a Scan. A twin can be made at any time, so the runner waits for wrong items.
 
 use lookback_client::Request;
 use lookback_findings::finding::RecoveryPath;
@@ -13,7 +14,7 @@ use super::source_scan::SourceScan;
 use super::{CopySource, KnownItems, State, TableTracker};
 use crate::judge::generated::item_json;
 
-/// How many items a sample has: one batch (ITEM-016).
+/// The size of one BatchWriteItem (ITEM-016), and of a *sample*: a twin with only the first items of an import.
 pub const BATCH_ITEMS_MAX: usize = 25;
 
 /// What follows the name of a table in JSON. A statement has the name in escaped quotes.
@@ -37,14 +38,14 @@ pub struct Twin {
 /// How to fill a twin.
 #[derive(Debug, Default)]
 pub struct TwinRecipe {
-    /// What is put first.
+    /// The initial items, which are put before the history is replayed.
     pub items: Vec<Value>,
     pub history: Vec<TwinEvent>,
 }
 
 #[derive(Debug)]
 pub enum TwinEvent {
-    /// It is already addressed to the twin.
+    /// A write that already has the twin's table name.
     Write(Request),
     Expiry(Expiry),
 }
@@ -58,7 +59,7 @@ pub struct Expiry {
 }
 
 impl Expiry {
-    /// The keys that expire in a twin too: those to which its own writes have given the same time.
+    /// The keys to delete from a twin: the vanished ones whose expiry time in the twin is the same as in the original.
     pub fn keys_in<'e>(&'e self, twin: &SourceScan) -> Vec<&'e Value> {
         let vanished = self.vanished.iter().filter(|(key, last_seen)| {
             let item = twin.item(key).flatten();
@@ -98,7 +99,7 @@ impl TableTracker {
         Twin { state, is_sample: false, revision: self.table(state).map_or(0, |it| it.revision) }
     }
 
-    /// What a twin, or its sample, has shown; `None` if that will never be known.
+    /// The scan of the twin of a state, or of its sample; `None` if the twin could not be created or read.
     pub fn twin(&self, state: State, is_sample: bool) -> Result<Option<&SourceScan>, Lack> {
         if self.may_have_expired(state) {
             self.source_scan(state)?;
@@ -108,7 +109,7 @@ impl TableTracker {
         Ok(shown.as_deref())
     }
 
-    /// How to make the table `name` this twin. `None` if the items that its table began with are not known.
+    /// How to fill the table `name` so that it becomes this twin. `None` if the original's initial items are unknown.
     pub fn recipe(&self, twin: Twin, name: &str) -> Option<TwinRecipe> {
         let (state, table) = (twin.state, self.table(twin.state)?);
 
@@ -130,7 +131,7 @@ impl TableTracker {
             for write in writes.skip(written_count) {
                 let mut others = self.tables.iter().filter(|it| it.name != table.name);
                 let is_shared = others.any(|it| names_table(&write.request, &it.name));
-                // Another table may be the reason for a rejection.
+                // Skip a rejected write to several tables, because another table may be the reason for the rejection.
                 if write.is_accepted || !is_shared {
                     let addressed = addressed_to(&write.request, &table.name, name, is_shared);
                     recipe.history.extend(addressed.map(TwinEvent::Write));
@@ -148,11 +149,12 @@ impl TableTracker {
         from.is_some_and(|it| it <= state.number)
     }
 
+    /// The written items that the last scan of a state lacks, if items could expire by then.
     fn expiry_in(&self, state: State) -> Option<Expiry> {
         let reading = |it: State| self.readings(it).last()?.source_scan.as_deref();
-        let now = reading(state).filter(|_| self.may_have_expired(state))?;
+        let scan = reading(state).filter(|_| self.may_have_expired(state))?;
         let before = state.and_earlier().skip(1).find_map(|it| Some((it, reading(it)?)));
-        let absent = self.keys(state, &Vec::new).into_values().filter(|it| now.item(it) == Some(None));
+        let absent = self.keys(state, &Vec::new).into_values().filter(|it| scan.item(it) == Some(None));
         let vanished = Vec::from_iter(absent.filter_map(|key| {
             match before.filter(|it| self.last_write(it.0, &key) == self.last_write(state, &key)) {
                 Some((_, before)) => before.item(&key)?.map(|it| (key, Some(it.clone()))),
@@ -197,7 +199,7 @@ fn addressed_to(write: &Request, name: &str, twin: &str, is_shared: bool) -> Opt
         match (field.as_str(), value) {
             ("RequestItems", Value::Object(tables)) => tables.retain(|it, _| is_own(&json!(it))),
             (_, Value::Array(actions)) if is_shared => actions.retain(is_own),
-            // A token belongs to the whole account.
+            // Tokens are shared by the whole account, so the original token would make this a repeated request.
             ("ClientRequestToken", Value::String(token)) => {
                 let [own, table] = [token.as_bytes(), twin.as_bytes()].map(crc32fast::hash);
                 *token = format!("{own:08x}-{table:08x}");

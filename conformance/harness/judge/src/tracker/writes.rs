@@ -1,4 +1,7 @@
-//! What the writes of a case have asked for each key, as far as their requests say.
+//! Works out what each key of a table should hold, from the write requests alone. A PutItem gives the whole item, a
+//! DeleteItem its absence, and an UpdateItem only that some item exists. `blame` compares scans with this.
+//!
+//! A write is *misanswered* if the service has accepted it where the case expects a rejection, or the reverse.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
@@ -44,7 +47,7 @@ fn may_have_no_effect(request: &Request) -> bool {
     }
 }
 
-/// All that has filled one table.
+/// The imported items and the writes of one table.
 #[derive(Debug, Default)]
 pub(super) struct TableWrites {
     /// For an imported table, what the case expects it to hold before its first write.
@@ -127,7 +130,7 @@ impl ByKey {
         };
         let entry = self.known.entry(canonical_item(&key));
         let (_, effects) = entry.or_insert((key, Vec::new()));
-        // An update builds on what the wrong response has left.
+        // An update builds on whatever the misanswered write has left, so the key stays `Misanswered`.
         let follows_misanswered = matches!(effects.last(), Some((_, KeyEffect::Misanswered)));
         if !(follows_misanswered && effect == KeyEffect::SomeItem) {
             effects.push((number, effect));
@@ -163,8 +166,8 @@ impl TableTracker {
         so_far.max_by_key(|(number, _)| *number)
     }
 
-    /// The number of the write that has last concerned a key of a live table, and what the key holds if that write
-    /// alone says so.
+    /// The number of the last write to a key of a live table, and what the key has to hold after it: `Some(None)` for
+    /// no item, and `None` if that write alone does not determine the item.
     pub fn promise(&self, state: State, key: &Value) -> (usize, Option<Option<&Value>>) {
         let Some((number, effect)) = self.last_write(state, key) else {
             return (0, Some(None));
@@ -217,7 +220,7 @@ impl TableTracker {
             return BTreeMap::new();
         };
         let (all, names) = (table.by_key(), table.key_names());
-        // Most tables are no copies, so that the writes to each key say it all.
+        // Fast path: in a live table whose writes all have known keys, the last write to each key decides.
         if table.source.is_none() && all.of_any_key.is_empty() {
             let write_count = self.write_count(state);
             let present = all.known.iter().filter(|(_, (_, effects))| {
