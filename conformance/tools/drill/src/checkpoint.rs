@@ -1,5 +1,5 @@
-//! The file of `drill --resume`: what a later invocation needs to go on with the copy and the exports of an earlier
-//! one.
+//! Reads and writes the file of `drill --resume`. With it, a later invocation can continue an interrupted drill, and
+//! reuse its restored table (the copy) and its exports instead of paying for them again.
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
@@ -15,15 +15,15 @@ use crate::record::Report;
 
 const VERSION: u64 = 2;
 
-/// When the drill saw what, in seconds since the Unix epoch.
+/// The times of the restore request and of the polls that followed, in seconds since the Unix epoch.
 #[derive(Clone, Copy, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Timing {
-    /// The restore began between this time and `accepted_s`.
+    /// Just before the restore was requested, or 0 if it was not. The restore began between this time and `accepted_s`.
     pub requested_s: f64,
     pub accepted_s: Option<f64>,
     pub active_s: Option<f64>,
-    /// The restore ended between this time and `ready_s`.
+    /// The last poll that saw the restore unfinished. The restore ended between this time and `ready_s`.
     pub unready_s: f64,
     pub ready_s: Option<f64>,
 }
@@ -41,7 +41,8 @@ pub struct State {
     /// The members of the restore request that change the copy's capacity.
     pub overrides: Value,
     pub timing: Timing,
-    /// Part of each export's ClientToken. It is raised when the exports so far can no longer be used.
+    /// Part of each export's ClientToken. It is incremented when the exports so far are unusable, so that new ones
+    /// start.
     pub round: u32,
     /// The ARN of each export, by its ClientToken.
     pub exports: BTreeMap<String, String>,
@@ -52,7 +53,7 @@ pub struct State {
     /// The id of the job that restores a recovery point.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub job: Option<String>,
-    /// The description of the source just before a point-in-time restore, which takes over its indexes. The files of
+    /// The source table's description just before a point-in-time restore, which inherits its indexes. The files of
     /// 0.5.0 lack it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub source: Option<Value>,
@@ -112,7 +113,7 @@ impl Checkpoint {
     }
 }
 
-/// What may still exist of the drill that has written this file of `--resume`, and the drill's name.
+/// For the drill in this `--resume` file: a phrase that lists the resources it may have left, and the drill's name.
 pub fn unfinished(path: &Path) -> Option<(String, String)> {
     let state = parse(&lookback_command::read(path).ok()?).ok()?;
     let (name, bucket) = (state.name, state.subject.text("/bucket"));

@@ -1,4 +1,5 @@
-//! Deletes the restored table (the copy) and the exported files of one restore drill.
+//! Deletes the restored table (the copy) and the exported files of one restore drill. Only what is in the drill's
+//! *ledger*, the list of resources that it has or may have created, is deleted.
 
 use lookback_account::clean::CleanupReport;
 use lookback_client::ledger::Resource;
@@ -8,7 +9,7 @@ use crate::folder::Folder;
 use crate::json::JsonPointerExt;
 use crate::service::Service;
 
-/// The copy and the folders that may exist, for a report.
+/// The names of the copy and of the S3 folders that may still exist, for a report.
 pub fn labels(service: &Service) -> Vec<String> {
     let ledger = service.target.ledger();
     let resources = ledger.remaining().filter(|it| !matches!(it, Resource::RunningExport(_)));
@@ -24,7 +25,7 @@ pub async fn delete(service: &Service, report: &mut CleanupReport) -> Vec<String
         && let Ok(Some(table)) = service.table_or_soon(&service.copy_name).await
         && table.at("/DeletionProtectionEnabled") == true
     {
-        // No restore turns it on, so somebody wants the table.
+        // A restore never enables deletion protection, so somebody wants to keep this table.
         ledger.release(&copy);
         report.left.push(format!("{copy}: somebody has turned its deletion protection on"));
     }

@@ -66,7 +66,7 @@ async fn run_drill(args: &mut DrillArgs, copy_args: &mut Option<DrillArgs>) -> R
     let plan = match Box::pin(plan(args, copy_args.as_ref())).await {
         Ok(plan) => plan,
         Err(error) => {
-            // The report of an earlier drill must not stand for a table that can no longer be restored.
+            // `accept_options` deletes earlier report files, so that an old pass cannot hide this failure.
             if !is_only_plan {
                 lookback_command::accept_options();
             }
@@ -192,8 +192,8 @@ async fn execute(
     let mut report = drill.run(interrupt).await;
     bar.suspend(|| print(&report.findings_text()));
     if !args.keep && !drill.can_resume(&report) {
-        // A kill during the clean-up must not take the findings with it. An error recurs when the reports are written
-        // again.
+        // Write the reports first, so that a kill during the clean-up does not lose the findings. A write error is
+        // ignored here, because it recurs when the final reports are written.
         let mut unfinished = report.clone();
         let clean_up = Check::new("clean-up", Status::Error, "it has not ended");
         unfinished.checks.push(clean_up);
@@ -235,8 +235,8 @@ async fn show_progress(progress: &Progress, bar: &ProgressBar) -> Infallible {
     }
 }
 
-/// The commands that delete what this drill has left: a copy of its own in another region or account, and then its
-/// files.
+/// The `lookback sweep` commands that delete what this drill has left. If it restored its copy into another region or
+/// account, the copy and the exported files need a command each.
 fn sweep_commands(args: &DrillArgs, copy_args: Option<&DrillArgs>, name: &str) -> String {
     let of_copy = copy_args.filter(|_| args.restores());
     let of_source = (of_copy.is_none() || args.options().bucket.is_some()).then_some(args);

@@ -1,4 +1,6 @@
-//! Compares the copy's settings, items and indexes with what they should be, and enters the findings into the record.
+//! The comparison stage of a drill: checks the schema, settings, items and indexes of the restored table (the copy),
+//! and adds the results to the report. A *given* copy is an existing table (`--copy`, `--restore-job`), which clients
+//! may write to.
 
 mod data;
 mod expiry;
@@ -25,7 +27,7 @@ use lookups::ItemSample;
 /// A copy whose items have been read, with what they imply for its indexes and lookups.
 pub struct Scanned {
     scan: TableScan,
-    /// The checksum is of the items of a given copy.
+    /// What the Scan has collected. Only a given copy has the checksum of all items, which detects later changes to it.
     observers: Arc<(ExpectedIndexes, ItemSample, Option<Checksum>)>,
 }
 
@@ -75,11 +77,12 @@ pub async fn content(
     Ok(Scanned { scan, observers })
 }
 
-/// Checks that the indexes, GetItem and Query agree with the Scan. That completes the record.
+/// Checks that the indexes, GetItem and Query agree with the Scan. This is the last comparison, so it sets
+/// `report.is_complete`.
 pub async fn reads(work: &Work, scanned: Scanned, report: &mut Report) -> Result<(), CommandError> {
     let mut checks = Vec::new();
     let result = check_reads(work, &scanned, &mut checks).await;
-    // Clients or its time to live may change a given copy, and the first Scan then no longer says what to expect.
+    // Clients or time to live may have changed a given copy since the first Scan. A mismatch then proves nothing.
     if let Some(before) = scanned.observers.2.as_ref().map(Checksum::get)
         && checks.iter().any(|it| it.status == Status::Failed)
         && scan_checksum(work, scanned.scan.clone(), None, before.0).await? != before

@@ -1,10 +1,11 @@
-//! Reads the description of a table.
+//! Accessors for a table description, the `Table` of a DescribeTable response.
 
 use serde_json::Value;
 
 use crate::json::JsonPointerExt;
 
-/// Marks the description of a backup that does not record its table's features, as a SYSTEM backup (SYSTEM-BACKUP-011).
+/// A member that the drill adds to a source table's description if the backup does not record the table's features
+/// (indexes, stream, time to live and encryption). A SYSTEM backup is such a case (SYSTEM-BACKUP-011).
 pub const FEATURES_UNKNOWN: &str = "lookback:features-unknown";
 
 /// The global and local indexes of a table's description.
@@ -40,7 +41,7 @@ pub fn is_building(table: &Value) -> bool {
         || indexes(table).chain(vectors(table)).any(is_index_building)
 }
 
-/// What tells a table from its namesakes: its TableId, or else its ARN and creation time.
+/// Distinguishes a table from others of the same name: its TableId, or else its ARN and creation time.
 pub fn identity(table: &Value) -> String {
     match table.text("/TableId") {
         "" => format!("{} of {}", table.text("/TableArn"), table.at("/CreationDateTime")),

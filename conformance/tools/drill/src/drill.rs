@@ -1,4 +1,5 @@
-//! Runs the stages of a drill, and saves the record after each.
+//! Runs the stages of a restore drill, which the [crate documentation](crate) lists. With `--resume`, the report so far
+//! is saved after each stage.
 
 use std::panic::AssertUnwindSafe;
 
@@ -45,7 +46,8 @@ impl Drill {
             plan.copy_service.note_possible_copy();
         }
         if let Err(error) = result {
-            // A failure that was found before the error is final too. The error may be that the file cannot be written.
+            // Save any failure that was found before the error, because it is final. Saving may fail: the error may be
+            // that the file cannot be written.
             drop(self.save(&mut report));
             report.add_check("drill", Status::Error, error.0);
         }
@@ -55,7 +57,7 @@ impl Drill {
 
     async fn run_stages(&self, report: &mut Report) -> Result<(), CommandError> {
         let work = &self.work;
-        // The file names the drill before anything is created.
+        // Save the drill's name before anything is created, so that a resumed drill can find its resources.
         self.save(report)?;
         match &work.plan.ending {
             Some(Ending::Judged) => return Ok(()),
@@ -74,9 +76,9 @@ impl Drill {
         self.save(report)?;
         let comparison = async {
             let scanned = compare::content(work, restored, report).await;
-            let scanned = self.conclude(scanned, report).await?;
+            let scanned = self.save_if_valid(scanned, report).await?;
             let read = compare::reads(work, scanned, report).await;
-            self.conclude(read, report).await
+            self.save_if_valid(read, report).await
         };
         tokio::select! {
             biased;
@@ -85,8 +87,9 @@ impl Drill {
         }
     }
 
-    /// Saves what a comparison has found, unless it may have read another table than the copy.
-    async fn conclude<T>(&self, result: Result<T, CommandError>, report: &mut Report) -> Result<T, CommandError> {
+    /// Saves what a comparison has found. If the table of `--copy` was deleted or replaced meanwhile, the comparison
+    /// may have read another table, so the report is rolled back and this fails.
+    async fn save_if_valid<T>(&self, result: Result<T, CommandError>, report: &mut Report) -> Result<T, CommandError> {
         let plan = &self.work.plan;
         if let Err(error) = plan.confirm_given_copy().await {
             if let Some(saved) = plan.checkpoint.get().record {
@@ -98,7 +101,7 @@ impl Drill {
         self.save(report).map(|()| value)
     }
 
-    /// Judges the record as it stands, and writes it to the file of `--resume`.
+    /// Updates the checks that depend on limits, and writes the report to the file of `--resume`.
     fn save(&self, report: &mut Report) -> Result<(), CommandError> {
         let plan = &self.work.plan;
         verdict::judge(report, &Limits::of(&plan.options));
@@ -140,9 +143,9 @@ impl Drill {
                 cleanup.left.push(format!("{}: its restore job may still create it: {error}", service.copy()));
             }
         }
-        let mut versioned = Vec::new();
+        let mut caveats = Vec::new();
         for service in plan.services() {
-            versioned.extend(cleanup::delete(service, &mut cleanup).await);
+            caveats.extend(cleanup::delete(service, &mut cleanup).await);
         }
         if let Some(bucket) = plan.options.bucket.as_ref().filter(|_| has_unknown_export) {
             let folder = plan.folder(bucket).resource();
@@ -157,7 +160,7 @@ impl Drill {
             true => Status::Passed,
             false => Status::Error,
         };
-        let detail = match versioned.first() {
+        let detail = match caveats.first() {
             _ if status == Status::Error => "something could not be deleted".to_owned(),
             _ if plan.may_be_in_wrong_account => format!(
                 "nothing is left in this account, but the drill has not found its source or its copy here. If it began with \

@@ -6,7 +6,7 @@ use lookback_command::CommandError;
 
 use crate::service::Service;
 
-/// The name of the file with which a bucket is tried.
+/// The name of the test file that shows whether the bucket allows writes and deletions, and whether it is versioned.
 pub const PROBE: &str = "probe";
 
 /// A drill's folder in a bucket.

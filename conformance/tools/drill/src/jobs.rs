@@ -1,5 +1,5 @@
 //! Watches restore jobs of AWS Backup. A job creates its table some time after it is accepted, and cannot be cancelled.
-//! So whoever looks for the table of a drill has to wait for the job first.
+//! So a clean-up has to wait for the job, or the table could appear after it.
 
 use lookback_client::listing::Listing;
 use lookback_command::CommandError;
@@ -9,7 +9,7 @@ use crate::checkpoint::State;
 use crate::json::JsonPointerExt;
 use crate::service::{Service, VISIBILITY_DELAY_S_MAX};
 
-/// In the order in which a job has them.
+/// The statuses of an unfinished job, in the order in which it passes through them.
 const UNFINISHED: [&str; 2] = ["PENDING", "RUNNING"];
 /// No job runs for so long, and AWS Backup may then have forgotten it (rule 16 in `corpus/aws-backup.md`).
 const JOB_LIFETIME_S: f64 = 30.0 * 86_400.0;
@@ -24,7 +24,8 @@ fn is_unfinished(job: &Value) -> bool {
     UNFINISHED.contains(&job.text("/Status"))
 }
 
-/// As [`describe`], for a job that the drill has started. A new one may be unknown at first, like a new table.
+/// As [`describe`], but waits for a job that the drill has started: like a new table, a new job may be unknown at
+/// first.
 async fn find_own(service: &Service, id: &str) -> Result<Option<Value>, CommandError> {
     let mut first_miss_s = None;
     let look = async || {
@@ -38,7 +39,7 @@ async fn find_own(service: &Service, id: &str) -> Result<Option<Value>, CommandE
     service.poll("AWS Backup to know the restore job", look).await
 }
 
-/// The same, but a job that stays unknown is an error: nothing shows that it has ended.
+/// As [`find_own`], but a job that stays unknown is an error, because nothing shows that it has ended.
 pub async fn describe_own(service: &Service, id: &str) -> Result<Value, CommandError> {
     find_own(service, id)
         .await?
@@ -49,7 +50,7 @@ pub async fn is_own_running(service: &Service, id: &str) -> Result<bool, Command
     Ok(find_own(service, id).await?.as_ref().is_some_and(is_unfinished))
 }
 
-/// False while the job runs. Any other end than its completion is an error.
+/// Whether the job has completed. A job that has ended in any other way is an error.
 pub fn has_completed(job: &Value) -> Result<bool, CommandError> {
     match job.text("/Status") {
         "COMPLETED" => Ok(true),
@@ -62,8 +63,8 @@ pub fn has_completed(job: &Value) -> Result<bool, CommandError> {
     }
 }
 
-/// The ids of the unfinished jobs that restore tables, from this `point` if it is known. Nothing shows which table a
-/// job is going to create.
+/// The ids of all unfinished DynamoDB restore jobs, or only of those for the recovery point `point`. A job does not
+/// show which table it will create, so any of them may be the drill's.
 pub async fn unfinished(service: &Service, point: Option<&str>) -> Result<Vec<String>, CommandError> {
     let may_be_own = |job: &&Value| {
         let restored = job.at("/RecoveryPointArn").as_str();

@@ -1,4 +1,4 @@
-//! The rows and durations of the drill's texts.
+//! Formats labelled rows and durations for the drill's plan and report.
 
 const WIDTH: usize = 110;
 const LABEL_WIDTH: usize = 13;

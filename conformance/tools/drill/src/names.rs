@@ -34,7 +34,7 @@ fn run_of(name: &str) -> Option<&str> {
 
 /// When the drill with this name started, in milliseconds since the Unix epoch. `None` if no drill has such a name.
 pub fn started_ms(name: &str) -> Option<u64> {
-    // The runner knows names of the form `lb-<run id>-<number>`.
+    // `lookback_account::names` parses only the form `lb-<run id>-<number>`.
     names::started_ms(&format!("{}-0", run_of(name)?), names::now_ms())
 }
 

@@ -96,9 +96,9 @@ pub struct Options {
     pub heartbeat_period: Duration,
     /// An existing table to judge as the copy, instead of restoring one. It is only read.
     pub copy: Option<String>,
-    /// Whether that table is a point-in-time restore, which is more accurate than a backup.
+    /// Whether `copy` is a point-in-time restore, which is more accurate than a backup.
     pub is_copy_of_instant: bool,
-    /// Whether that table was restored from a backup that was made at the instant.
+    /// Whether `copy` was restored from a backup that was made at the instant of `origin`.
     pub is_copy_of_backup: bool,
     /// The KMS key that encrypts the exports, instead of S3's own.
     pub export_kms_key: Option<String>,
@@ -106,7 +106,7 @@ pub struct Options {
     pub resume: Option<PathBuf>,
     /// Whether the copy and the exports are meant to outlive the drill. A sweep then deletes them only by their name.
     pub is_kept: bool,
-    /// Whether to start without trying the disk space and the rights to write and delete.
+    /// Whether to start without checking the disk space and the permissions to write and delete.
     pub skips_preflight: bool,
     /// The role with which AWS Backup restores a recovery point, instead of the one that made the point.
     pub restore_role: Option<String>,

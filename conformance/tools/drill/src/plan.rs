@@ -1,5 +1,7 @@
 //! Plans a restore drill, using read-only calls: what to restore into a temporary table, the *copy*, and what to
-//! compare it with.
+//! compare it with. The *source* is the original table, and the *instant* is the point in time that the copy should
+//! show. A *given* copy is an existing table (`--copy`, `--restore-job`) that the drill checks instead of restoring
+//! one.
 
 pub mod capacity;
 mod cost;
@@ -66,23 +68,23 @@ pub struct Plan {
     pub(crate) source_description: Value,
     /// The recovery point, if the backup is one.
     pub(crate) point: Option<Point>,
-    /// Whether the backup is the one that the deletion of its table has left.
+    /// Whether the backup is a SYSTEM backup, which DynamoDB made when its table was deleted.
     pub(crate) is_system_backup: bool,
     /// The instant to restore, in microseconds since the Unix epoch.
     pub(crate) instant_us: i64,
     /// The source table's point-in-time recovery window, if recovery is enabled.
     pub(crate) recovery_window: Option<RecoveryWindow>,
-    /// Whether the request for that window has failed.
+    /// Whether the request for `recovery_window` has failed.
     is_window_unknown: bool,
     /// The service's time when the plan was made, in seconds since the Unix epoch.
     pub(crate) planned_at_s: f64,
     pub(crate) compared_with: ComparedWith,
     /// The description of the table that [`Options::copy`] names.
     pub(crate) given_copy: Option<Value>,
-    /// The job of [`Options::restore_job`], which has created that table.
+    /// The job of [`Options::restore_job`], which has created the given copy.
     pub(crate) job: Option<Job>,
-    /// Whether that table has taken the name of its source, of which only an export is left. The descriptions of the
-    /// source are then those of the copy.
+    /// Whether the source table was deleted and the given copy has taken its name, so that only an export is left to
+    /// compare with. `live_description` then describes the copy.
     pub(crate) is_copy_successor: bool,
     /// Whether the source table has a resource policy, if that could be read.
     has_resource_policy: Option<bool>,
@@ -171,7 +173,7 @@ impl Plan {
         self.instant_us = match (backup_us, &self.options.origin) {
             _ if self.checkpoint.is_resumed => self.checkpoint.get().instant_us,
             (Some(backup_us), _) => backup_us,
-            // An existing copy may be of an instant that recovery does not reach.
+            // A given copy may be of an instant outside the recovery window.
             (None, Origin::At(at_us)) if self.given_copy.is_some() => at_us - at_us % 1_000,
             (None, origin) => choose_instant_us(&self.table, self.recovery_window, origin)?,
         };
@@ -339,7 +341,7 @@ impl Plan {
         names::starts_job(self.name())
     }
 
-    /// The clients whose ledgers hold what the drill has created, that of the copy first.
+    /// The clients whose ledgers (lists of created resources) the clean-up has to go through, the copy's client first.
     pub(crate) fn services(&self) -> impl Iterator<Item = &Service> {
         let has_own_ledger = self.options.copy.is_none() && !self.copy_service.is_beside(&self.service);
         let of_copy = has_own_ledger.then_some(&self.copy_service);
@@ -351,7 +353,7 @@ impl Plan {
         Folder { bucket: bucket.name.clone(), prefix: format!("{}{}/", bucket.prefix, self.name()) }
     }
 
-    /// The name or ARN of the table that is judged. A namesake of the source in another region goes by its ARN.
+    /// The name of the copy in requests, or its ARN if it has the source's name in another region or account.
     pub(crate) fn copy_name(&self) -> &str {
         match &self.given_copy {
             Some(copy) if copy.text("/TableName") == self.table && !self.is_copy_successor => copy.text("/TableArn"),
@@ -375,7 +377,7 @@ impl Plan {
         live.unwrap_or(&self.source_description)
     }
 
-    /// Why the estimate may be far too low, if the capacity of the copy is not known.
+    /// Why the capacity of a recovery point could not be read, if so. The cost estimate may then be far too low.
     pub fn doubt_about_cost(&self) -> Option<&str> {
         let point = self.point.as_ref()?;
         point.metadata_error().filter(|_| self.starts_job() && self.ending.is_none())

@@ -1,5 +1,8 @@
-//! What a drill has found. The stages write facts into the record, and `verdict` derives the checks that depend on
-//! limits.
+//! The *record* of a drill, [`Report`]: everything that it has found. The stages write facts into it, and `verdict`
+//! derives the checks that depend on the user's limits.
+//!
+//! The *copy* is the restored table, and the *instant* is the point in time that it should show. The *band* is the time
+//! window around the instant in which the restore may have read each item.
 
 use std::collections::BTreeMap;
 
@@ -127,13 +130,13 @@ pub struct Data {
     /// Sample differences: violations if there are any, else undecided or drifted keys. Keys and values are omitted
     /// unless they were requested.
     pub examples: Vec<Difference>,
-    /// How many of the undecided keys would be right in the band of a backup, which the copy is not known to be of.
+    /// How many of the undecided keys would be right if the copy were of a backup, which has a wider band.
     #[serde(default)]
     pub(crate) right_in_a_backup: u64,
     /// How many of the undecided keys are missing items that the copy's time to live may have deleted.
     #[serde(default)]
     pub(crate) expired: u64,
-    /// Why this comparison cannot pass, whatever is tolerated.
+    /// Why this comparison cannot pass even with `--tolerate`, such as an export of another instant.
     pub(crate) doubt: Option<String>,
 }
 
@@ -195,21 +198,22 @@ pub(crate) fn kind_label(kind: DifferenceKind) -> &'static str {
     }
 }
 
-/// How far from the instant the copy may have read an item, and who says so.
+/// How far from the instant the restore may have read an item, and how that is known.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Band {
-    /// A second.
+    /// Up to a second on either side.
     PointInTime(Authority),
-    /// A minute.
+    /// Up to a minute on either side.
     Backup(Authority),
-    /// A second proves a key right, and only more than a minute proves it wrong.
+    /// The copy may be of either kind. A state within a second of the instant is right, and one within a minute is
+    /// undecided.
     Unknown,
     /// From a minute before the creation of a recovery point to its completion.
     RecoveryPoint([ManifestTime; 2]),
 }
 
-/// Who says how the copy was made.
+/// The source of the information on whether the copy is of a point in time or of a backup.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Authority {
@@ -227,7 +231,7 @@ pub(crate) enum Proof {
     NewExport,
     /// The recovery window does not reach the instant, so somebody must have kept one.
     KeptExport,
-    /// The same, because point-in-time recovery is off.
+    /// Point-in-time recovery is off, so somebody must have kept an export.
     NoRecovery,
     /// The recovery window could not be read.
     Unknown,
@@ -282,7 +286,7 @@ pub enum SettingState {
     },
 }
 
-/// The record of a drill: what was proved of what. The file of `--resume` and the JSON report both hold it.
+/// The results of a drill. The file of `--resume` and the JSON report both hold them.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Report {
@@ -307,19 +311,19 @@ pub struct Report {
     /// Whether something other than the drill restored the copy.
     #[serde(default)]
     pub is_copy_given: bool,
-    /// What tells a given copy from its namesakes: its TableId, or else its ARN and creation time.
+    /// Distinguishes a given copy from other tables of its name: its TableId, or else its ARN and creation time.
     pub(crate) copy_id: Option<String>,
     /// Whether the user has named the instant.
     #[serde(default)]
     pub(crate) is_instant_requested: bool,
     /// `None` in the reports of earlier releases.
     pub(crate) band: Option<Band>,
-    /// Whether the backup is the one that the deletion of its table has left.
+    /// Whether the backup is a SYSTEM backup, which DynamoDB made when its table was deleted.
     #[serde(default)]
     pub(crate) is_system_backup: bool,
     #[serde(default)]
     pub(crate) proof: Proof,
-    /// Whether every comparison was made. Nothing else passes.
+    /// Whether every comparison was made. An incomplete drill never passes.
     #[serde(default)]
     pub(crate) is_complete: bool,
     /// For joined shards: the summary of their verdicts.

@@ -5,10 +5,11 @@
 //!
 //! # The observation behind each line
 //!
-//! All formats show the same record. What was not observed is unknown, or is stated as a bound. A new line needs a row
-//! here.
+//! All formats show the same [`Report`], which must claim only what the drill has observed. For each line of a report,
+//! this table names the observation that supports it, and what the line says if that observation is missing. A new line
+//! needs a row here. The [crate documentation](crate) explains *copy*, *given copy*, *instant*, *band* and *unproved*.
 //!
-//! | line | observation | without it |
+//! | line | observation | without that observation |
 //! | --- | --- | --- |
 //! | `table`, `reading`, `cost on AWS` | the service's statistics, which may be hours old | always estimates; `--budget` rejects an unknown capacity |
 //! | `time` | the last poll that saw the copy unfinished, and the first that saw it ready | a range; unproved if the limit lies in it |

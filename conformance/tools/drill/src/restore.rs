@@ -1,4 +1,6 @@
-//! Restores the table into a copy, and measures how long that takes.
+//! The restore stage of a drill: restores the source table into a temporary table (the *copy*), and measures how long
+//! that takes. For a *given* copy (`--copy`, `--restore-job`), which exists already, it only waits until the table can
+//! be read.
 
 pub mod exports;
 pub mod heartbeat;
@@ -23,7 +25,7 @@ pub use work::{Progress, Work};
 pub struct Restored {
     /// Its description.
     pub copy: Value,
-    /// The ARN of the full export, if that was requested beside the restore.
+    /// The ARN of the full export, if that was requested while the restore was running.
     pub export_arn: Option<Result<String, CommandError>>,
 }
 
@@ -63,7 +65,8 @@ pub async fn run(work: &Work, report: &mut Report) -> Result<Restored, CommandEr
     work.progress.set("restoring");
     let restore = restore(work, report);
     if plan.starts_job() || !plan.copy_service.is_beside(&plan.service) {
-        // A sweep that finds the drill's folder may see no table beside it.
+        // `lookback sweep` may find the drill's S3 folder but no copy in that region and account. The heartbeat file
+        // shows it that the drill is running.
         return tokio::select! {
             biased;
             never = heartbeat::send_periodically(work, None) => match never {},
@@ -96,7 +99,7 @@ async fn restore(work: &Work, report: &mut Report) -> Result<Restored, CommandEr
         }
         _ => None,
     };
-    let copy = wait(work, report).await?;
+    let copy = wait_for_own_copy(work, report).await?;
     Ok(Restored { copy, export_arn })
 }
 
@@ -155,14 +158,18 @@ async fn start(plan: &Plan) -> Result<(), CommandError> {
                 service.note_possible_copy();
                 return Ok(Some(()));
             }
-            Ok(settle(plan, operation, answer)?.map(drop))
+            Ok(restore_response(plan, operation, answer)?.map(drop))
         })
         .await
 }
 
-/// The response to a request for the copy, or `None` while a quota or another restore rejects it. If the ledger shows
-/// that no attempt can have been served, the request is forgotten, so that the clean-up has nothing to wait for.
-fn settle(plan: &Plan, operation: &str, answer: Result<Answer, CommandError>) -> Result<Option<Value>, CommandError> {
+/// The body of a successful restore request, or `None` while a quota or another restore blocks it. If no attempt so far
+/// can have created the copy, the saved request time is cleared, so that the clean-up has nothing to wait for.
+fn restore_response(
+    plan: &Plan,
+    operation: &str,
+    answer: Result<Answer, CommandError>,
+) -> Result<Option<Value>, CommandError> {
     let service = &plan.copy_service;
     if !service.may_have_copy() {
         plan.checkpoint.save(|state| state.timing = Timing::default())?;
@@ -173,7 +180,7 @@ fn settle(plan: &Plan, operation: &str, answer: Result<Answer, CommandError>) ->
         .transpose()
 }
 
-/// A backup feeds one restore at a time (RESTORE-015), so the shards of a drill have to take turns.
+/// A backup allows only one restore at a time (RESTORE-015), so the shards of a drill have to take turns.
 fn is_backup_in_use(answer: &Answer) -> bool {
     answer.error() == Some("BackupInUseException")
 }
@@ -187,7 +194,7 @@ async fn wait_for_given_copy(work: &Work) -> Result<Value, CommandError> {
 }
 
 /// Waits until the copy and its indexes are ready, adds the timings to `report`, and returns the copy's description.
-async fn wait(work: &Work, report: &mut Report) -> Result<Value, CommandError> {
+async fn wait_for_own_copy(work: &Work, report: &mut Report) -> Result<Value, CommandError> {
     let (plan, service) = (&work.plan, &work.plan.copy_service);
     let job = plan.checkpoint.get().job;
     let limit_s = plan.options.restore_time_max.map(|it| it.as_secs_f64());

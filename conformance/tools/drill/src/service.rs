@@ -1,5 +1,8 @@
 //! A restore drill's access to DynamoDB, AWS Backup and S3. Its requests can read anything, but change only the table
 //! that it restored (its copy) and the S3 folder that it exports to.
+//!
+//! The *ledger* lists the resources that the drill has or may have created, which the clean-up deletes. The *guard*,
+//! [`GuardedTarget`], wraps the connection and protects every other resource.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -32,7 +35,7 @@ pub const VISIBILITY_DELAY_S_MAX: f64 = 120.0;
 /// How long a copy that DescribeTable has never shown is awaited. DynamoDB documents no bound for that delay.
 const FIRST_SIGHT_S_MAX: f64 = 1_800.0;
 
-/// Tells a table that is gone from one that DescribeTable does not know yet, or has missed for a moment.
+/// Distinguishes a table that is gone from one that DescribeTable does not show yet, or has missed for a moment.
 pub struct Sightings {
     is_seen: bool,
     missing_since_s: Option<f64>,
@@ -43,7 +46,7 @@ impl Sightings {
         Self { is_seen, missing_since_s: None }
     }
 
-    /// The table's description, or `None` while it may yet show.
+    /// The table's description, or `None` while it may still appear. Fails once it has been missing for too long.
     pub async fn look(&mut self, service: &Service, name: &str) -> Result<Option<Value>, CommandError> {
         if let Some(table) = service.table(name).await? {
             *self = Self::new(true);
@@ -69,7 +72,7 @@ impl Sightings {
 pub struct Service {
     /// Its ledger holds what the clean-up has to delete.
     pub target: Arc<GuardedTarget>,
-    /// The target behind the guard, only to tell places apart.
+    /// The unguarded target. It is used only by [`Self::is_beside`], never for requests.
     inner: Arc<dyn Target>,
     /// The name of the drill and of its copy.
     pub copy_name: String,
@@ -125,7 +128,8 @@ impl Service {
         }
     }
 
-    /// This client, for requests that the drill can do without. A service may always respond to those with HTTP 500.
+    /// A client that retries only briefly, for requests that the drill can do without. An emulator may always respond
+    /// to those with HTTP 500.
     pub fn impatient(&self) -> Self {
         Self { patience: Duration::ZERO, ..self.clone() }
     }
@@ -180,7 +184,8 @@ impl Service {
         self.send_unchecked(operation, body).await
     }
 
-    /// Like [`Self::send`], for a change that the user has asked for. Only the guard checks it.
+    /// Like [`Self::send`], but without [`is_allowed`], for a change that the user has asked for. The guard still
+    /// applies.
     pub async fn send_unchecked(&self, operation: &str, body: &Value) -> Result<Answer, CommandError> {
         let request = match aws_backup::is_operation(operation) {
             true => aws_backup::request(operation, body),
@@ -308,8 +313,8 @@ impl Service {
         self.poll_around(None, description, check).await
     }
 
-    /// As [`Self::poll`], with short pauses before `deadline_s` and a call just after it. Those show whether it was
-    /// met.
+    /// As [`Self::poll`], with short pauses before `deadline_s` and a call just after it, to show whether the deadline
+    /// was met.
     pub async fn poll_around<T>(
         &self,
         deadline_s: Option<f64>,

@@ -4,9 +4,10 @@
 //! Copies are found by ListTables, and files by ListExports and in a given bucket, so no state of the drill is needed.
 //! Copies cost the most, and are deleted before the files are searched.
 //!
-//! A running drill is one whose tag or file changes while the sweep watches it for 45 s. A drill that is still
-//! restoring is spared too, unless `--prefix` names it. Without `--older-than`, a recent drill is spared as any other
-//! run is, unless its tag shows that it has stopped.
+//! A drill counts as running if its heartbeat, a tag on its copy or a file in its S3 folder, changes while the sweep
+//! watches it for 45 s. A drill that is still restoring is spared too, unless `--prefix` names it. Without
+//! `--older-than`, a recent drill is spared like any other recent run of Lookback, unless its tag shows that it has
+//! stopped.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -168,8 +169,8 @@ impl Sweep {
                         on_progress(&format!("{verb} {label}"));
                     }
                     if !self.is_dry_run {
-                        let versioned = cleanup::delete(service, report).await;
-                        versioned.iter().for_each(|caveat| on_progress(caveat));
+                        let caveats = cleanup::delete(service, report).await;
+                        caveats.iter().for_each(|caveat| on_progress(caveat));
                     }
                     continue;
                 }
@@ -182,7 +183,7 @@ impl Sweep {
     /// Whether an entry of ListExports has to be described to find the files of the selected drills.
     fn may_be_of_a_drill(&self, reader: &Service, summary: &Value) -> bool {
         let arn = summary.text("/ExportArn");
-        // Each run of the catalogue leaves hundreds of exports.
+        // Each run of `lookback check` leaves hundreds of exports, whose table names identify them.
         let is_of_a_case = arn.split('/').any(|table| started_ms(table, self.filter.now_ms).is_some());
         // A drill's folder is found by its full export.
         let is_ended_increment =

@@ -1,4 +1,5 @@
-//! Reports the verdict on the table of a restore job to AWS Backup. The first result of a job is final.
+//! Implements `--send-validation`: reports the drill's verdict to AWS Backup as the validation result of a restore job.
+//! The first result that a job gets is final.
 
 use lookback_command::CommandError;
 use serde_json::json;
@@ -10,7 +11,8 @@ use crate::service::{Service, require_success};
 
 const PUT: &str = "PutRestoreValidationResult";
 
-/// Sends the result, and says how that went. `None` for a verdict that is no result.
+/// Sends the result, and returns the `validation` check. Sends nothing and returns `None` unless the drill has failed,
+/// or has passed for all keys rather than one shard.
 pub async fn send(service: &Service, job: &str, report: &Report) -> Option<Check> {
     let result = match report.verdict() {
         Status::Passed if report.shard.is_none() => "SUCCESSFUL",
@@ -33,7 +35,8 @@ async fn put(service: &Service, job: &str, result: &str, message: &str) -> Resul
         "RestoreJobId": job, "ValidationStatus": result, "ValidationStatusMessage": format!("lookback drill: {message}"),
     });
     let answer = service.send_unchecked(PUT, &request).await;
-    // A second result may be rejected or ignored, and may be this one's retry. Only the job shows which result counts.
+    // A second result may be rejected or ignored, and may just be a retry of this request. So only the job's
+    // description shows which result counts.
     let described = jobs::describe(service, job).await?.unwrap_or_default();
     match described.text("/ValidationStatus") {
         recorded if recorded == result => Ok(true),

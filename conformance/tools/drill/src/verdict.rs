@@ -1,4 +1,6 @@
-//! The verdict: a pure function of records and limits.
+//! Derives a drill's verdict from its *record* (the [`Report`] with what was measured) and the user's limits, such as
+//! `--max-restore-time`. It sends no requests, so `--join` can judge the saved reports of shards again with other
+//! limits.
 
 mod data;
 mod join;

@@ -38,7 +38,7 @@ pub fn verifier_inputs(options: &Options, location: &str) -> VerifierInputs {
 /// Checks that there is an export at a location.
 pub async fn check_location(options: &Options, location: &str) -> Result<(), CommandError> {
     let (options, mut extras) = verifier_inputs(options, location);
-    // Nothing is at stake yet, and the endpoint may be wrong.
+    // Fail fast: no restore has been paid for yet, and the endpoint may be wrong.
     extras.is_patient = false;
     run_blocking(move |runtime| verify::check_manifests(&options, &extras, runtime)).await
 }

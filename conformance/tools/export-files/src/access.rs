@@ -48,7 +48,7 @@ pub async fn s3_credentials(
     }
 }
 
-/// The region of a bucket, if S3 tells it. It does so without credentials, and at the endpoint of any `region`.
+/// The region of a bucket, if S3 reports it. That needs no credentials, and works at the endpoint of any `region`.
 pub async fn bucket_region(bucket: &str, region: &str, endpoint: Option<&str>) -> Option<String> {
     let endpoint = endpoint.map_or_else(|| regional_url("s3", region), str::to_owned);
     let (http, url) = (HttpClient::default(), format!("{}/{bucket}", endpoint.trim_end_matches('/')));

@@ -1,15 +1,21 @@
 //! Classifies the keys in which a restored table differs from a full export of the same instant.
 //!
-//! A restore may read each item at any instant of an allowed time window. Incremental exports show the table's state at
-//! several sample instants in and around that window. Because an export period lasts at least 15 minutes, the periods
-//! cannot run from one sample instant to the next: they all share one end, the base time, and have a sample instant at
-//! the other.
+//! A restore may read each item at any instant of an allowed time window, the *band*. Suppose that a key has `v1` in
+//! the export of 12:00:00 and `v2` in the restored table. The difference is:
+//!
+//! - *explained* if the source table had `v2` at some sampled instant of the window;
+//! - *undecided* if not, but the key was written within the window, so that it may have had `v2` between two samples;
+//! - a *violation* if the key was last written before the window.
+//!
+//! Incremental exports show the source table's state at the sample instants, in and around the window. Because an
+//! export period lasts at least 15 minutes, the periods cannot run from one sample instant to the next: they all share
+//! one end, the base time, and have a sample instant at the other.
 //!
 //! A change that is undone within a period may leave no record (EXPORT-INCR-015, -018). So a difference without a
 //! record is only a violation if the table shows no sign of such changes.
 //!
-//! Records are compared by digest: `old` and `new` are those of a record's images, and `spot` is its position, in which
-//! `export` is the index of its input.
+//! Records are compared by digest: `old` and `new` are the digests of a record's images, `spot` is the record's
+//! position, and `spot.export` is the index of its input.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -44,12 +50,12 @@ pub struct RestoreWindow {
     pub samples: Vec<(i64, String)>,
 }
 
-/// What a classification is asked beyond its window.
+/// Optional rules that make more keys undecided.
 #[derive(Debug, Default)]
 pub struct Refinements {
-    /// The part of the window that proves a key right. A key that only the rest explains is undecided.
+    /// A narrower window for counting a key as explained. A key that only the rest of the window explains is undecided.
     pub proving_us: Option<RangeInclusive<i64>>,
-    /// The table's time to live. A missing item that has expired by it is undecided.
+    /// The table's time to live. A missing item whose expiry time has passed is undecided.
     pub expiry: Option<Expiry>,
 }
 
@@ -99,7 +105,8 @@ struct Classifier<'j> {
     window: &'j RestoreWindow,
     /// The indexes of the exports whose sample instants are within the allowed window, shortest period first.
     exports_in_window: Vec<u16>,
-    /// Those of them that prove a key right.
+    /// The exports whose sample instants are within [`Refinements::proving_us`]; by default, all of
+    /// `exports_in_window`.
     proving_exports: Vec<u16>,
     examples_max: usize,
     has_expiry: bool,
@@ -256,7 +263,7 @@ impl Classifier<'_> {
             return;
         }
         let expirable = exported.filter(|_| restored.is_none() && self.has_expiry);
-        // The full export's item tells when the restored one expires only if the two are the same.
+        // The exported item has the right expiry time only if the source table had that same item within the window.
         let is_expiry_unknown = expirable.is_some_and(|it| !window_states.contains(&it.new));
         let is_excused = window_states.contains(&restored_state) || is_written_in_window;
         let tally = if is_proved {
@@ -304,13 +311,13 @@ impl Tallies {
             }
         }
         let (recorded_violations, expired_count) = (self.violations.count, expired.count);
-        for (tally, is_doubtful) in [
+        for (tally, is_undecided) in [
             (self.unrecorded_absent, self.may_hide_items),
             (self.unrecorded_missing, self.has_lost_records),
             (self.unrecorded_present, self.may_hide_changes),
             (expired, true),
         ] {
-            match is_doubtful {
+            match is_undecided {
                 true => self.undecided.absorb(tally),
                 false => self.violations.absorb(tally),
             }

@@ -1,7 +1,9 @@
 //! Compares the record digests that were spilled to disk, key by key, to find duplicate keys and differences between
 //! exports.
 //!
-//! The inputs (exports and live tables) are numbered in order.
+//! The inputs (exports and live tables) are numbered in order. Sorting brings all records of one key together. For
+//! example, a key has item A in a full export, the change A to B in an incremental export, and item C in a later full
+//! export. *Applying* the incremental export gives B, so C is a difference. [`Relation`] says what must hold.
 
 mod agreement;
 mod difference;
@@ -107,7 +109,7 @@ struct Comparison<'c> {
     has_key: bool,
     /// For each input, how its period relates to those before it.
     continuities: Vec<Continuity>,
-    /// The check of the exports that are not applied, if there are any.
+    /// Checks the redundant exports, whose periods other exports cover. `None` if there are none.
     agreement: Option<Agreement>,
     inputs: &'c ComparedInputs,
     /// The export type of each input.
@@ -190,13 +192,13 @@ impl Comparison<'_> {
         self.check_relation(&records);
     }
 
-    /// False for an export whose period others cover.
+    /// Whether the input takes part in the relation. An export whose period other exports cover does not.
     fn is_applied(&self, input_index: usize) -> bool {
         self.continuities.get(input_index) != Some(&Continuity::Redundant)
     }
 
-    /// Whether what each relevant input holds for a key is known. An export that was not read in full says so only by a
-    /// record from an undamaged file.
+    /// Whether the state of this key is known in each relevant input. For an export that could not be read in full,
+    /// that takes a record from an undamaged file: the absence of a record proves nothing.
     fn is_fully_read(&self, records: &[RecordDigests], is_relevant: impl Fn(usize) -> bool) -> bool {
         let mut unread = self.unread.iter().filter(|(input, _)| is_relevant(**input));
         unread.all(|(input, garbled_files)| {

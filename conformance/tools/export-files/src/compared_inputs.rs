@@ -90,12 +90,12 @@ impl ComparedInputs {
     }
 }
 
-/// The first distinct names of the attributes of some items.
+/// The distinct attribute names of some items, up to a limit. A conditional repair uses them in its conditions.
 #[derive(Default)]
 pub struct AttributeNames(pub BTreeSet<String>);
 
 impl AttributeNames {
-    /// More than a condition can name. It bounds the memory for a table that uses names as data.
+    /// More names than fit into a condition. The limit bounds the memory for a table that uses attribute names as data.
     const COUNT_MAX: usize = 1_000;
 
     pub fn add(&mut self, name: &str) {
@@ -161,7 +161,7 @@ impl LiveTable {
         })
     }
 
-    /// The names that the Scan has met, if a repair is written.
+    /// The attribute names that the Scan has seen. They are collected only for `--repair`.
     pub fn attribute_names(&self) -> MutexGuard<'_, AttributeNames> {
         let names = self.attribute_names.lock();
         names.unwrap_or_else(PoisonError::into_inner)

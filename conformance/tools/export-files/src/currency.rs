@@ -1,4 +1,5 @@
-//! Checks that a chain of exports is up to date: its newest export has finished, and it does not end too early.
+//! Checks that a chain (a full export and its incremental exports) is up to date: its newest export has finished, and
+//! the chain is no older than `--max-age`. Intact files alone would not reveal that a scheduled export has stopped.
 
 use lookback_command::CommandError;
 use lookback_formats::manifest::ManifestTime;
@@ -6,7 +7,7 @@ use lookback_formats::manifest::ManifestTime;
 use crate::finding::{Finding, Findings};
 use crate::manifests::Export;
 
-/// The export that reaches furthest.
+/// The export with the latest export time or end of period.
 fn last(chain: &[Export]) -> Option<&Export> {
     chain.iter().max_by_key(|it| (it.kind.ends(), it.summary.start_time))
 }
@@ -18,8 +19,8 @@ pub fn start_time(location: &str) -> Option<ManifestTime> {
     Some(ManifestTime(start_ms.parse::<i64>().ok()? * 1_000))
 }
 
-/// Reports the exports that have only their start marker. One does no harm if the last of `exports` began after it:
-/// that is its repetition, or it follows a gap, which is a finding.
+/// Reports the exports that have written only their `_started` marker. Such an export gets just a note if the last of
+/// `exports` began after it: either its period was exported again, or there is a gap, which has its own finding.
 pub fn report_unfinished(locations: &[String], exports: &[Export], findings: &Findings) {
     let last_start = last(exports).map(|it| it.summary.start_time);
     for location in locations {
@@ -33,7 +34,8 @@ pub fn report_unfinished(locations: &[String], exports: &[Export], findings: &Fi
     }
 }
 
-/// Adds a finding if the chain ends before `end_min`. An end after `end_max` says nothing about its age.
+/// Adds a finding if the chain ends before `end_min`. An end after `end_max` lies in the future, so the age is reported
+/// as not verified.
 pub fn check_age(
     chain: &[Export],
     (end_min, end_max): (ManifestTime, Option<ManifestTime>),

@@ -1,8 +1,8 @@
 //! Finds out whether exports hold their whole table. Their files do not show a filter or a projection, but
 //! DescribeExport does (EXPORT-FULL-023).
 //!
-//! It asks the service of the table. Between two exports it asks `--endpoint`; for exports in S3, that defaults to
-//! `AWS_ENDPOINT_URL`, and to AWS only if the bucket is on AWS.
+//! The request goes to the service of the compared table. If only exports are compared, it goes to `--endpoint`; for
+//! exports in S3, that defaults to `AWS_ENDPOINT_URL`, and to AWS only if the bucket is on AWS.
 
 use std::time::Duration;
 
@@ -17,9 +17,9 @@ use crate::table::send_within;
 pub enum Extent {
     /// Every item with every attribute.
     Whole,
-    /// One of them has a filter or a projection, as this statement says.
+    /// An export has a filter or a projection. The text says which.
     Part(String),
-    /// Why that is not known of one of them.
+    /// An export could not be described, for this reason.
     Unknown(String),
 }
 

@@ -1,4 +1,4 @@
-//! Defects of an export, with their locations.
+//! Collects *findings*, the defects of an export such as a wrong checksum, and notes about what could not be checked.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};

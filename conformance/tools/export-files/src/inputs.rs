@@ -20,12 +20,12 @@ pub struct Loader<'l> {
     pub findings: &'l Findings,
 }
 
-/// The exports that were found at a location, each narrowed to its own folder.
+/// The exports that were found at a location. Each `Objects` points at the folder of one export.
 struct Found {
     exports: Vec<Objects>,
-    /// The locations of the exports of a chain that have only begun.
+    /// The locations of the exports that have written only their `_started` marker.
     unfinished: Vec<String>,
-    /// Whether the location lies above the exports, and so does not name one.
+    /// Whether the location is a parent folder of the exports, rather than the folder of one export.
     is_prefix: bool,
 }
 
@@ -45,7 +45,7 @@ impl Loader<'_> {
                 "{export} is a table: compare it with a full export or another table by --against, without --incremental"
             )));
         }
-        // An export to compare with may itself be the newest one, so then the user has to name the first.
+        // The export of `--against` may itself be the newest full export, so the user then has to name the first one.
         let is_against_export = against.is_some() && inputs.last_table.is_none();
         let chain = match self.extras.end_min {
             Some(_) if !is_against_export => Selection::NewestChain,
@@ -126,8 +126,9 @@ impl Loader<'_> {
         Err(locate::not_found(name))
     }
 
-    /// Rejects a chain without its full export. Incremental exports can also be checked by themselves or against
-    /// another one, so the options tell whether a chain is meant. `is_prefix` is about the first location.
+    /// Rejects incremental exports that are meant to recover a table, but lack their full export. They can also be
+    /// checked alone or against another incremental export, so the options decide what is meant. `is_prefix` is
+    /// [`Found::is_prefix`] of the first location.
     fn require_full_export(&self, inputs: &ComparedInputs, is_prefix: bool) -> Result<(), CommandError> {
         if inputs.first_table.is_some() || inputs.has_full_export() {
             return Ok(());

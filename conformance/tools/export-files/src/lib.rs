@@ -13,11 +13,12 @@
 //!
 //! A record's digests take 32 bytes, or 64 when exports are compared. They overflow to disk, so memory use is bounded.
 //!
-//! These limits apply. Once an endpoint has responded, an outage is waited out for ten minutes.
+//! Once an endpoint has responded, requests are retried through an outage of up to ten minutes. Inputs have these
+//! limits:
 //!
-//! | beyond | status |
+//! | limit | exit status if it is exceeded |
 //! | --- | --- |
-//! | 16 MiB in a line of a data file | 1 |
+//! | 16 MiB in a line of a data file | 2 |
 //! | 256 MiB in a manifest | 2 |
 //! | 10,000 exports or 1,000 searched folders under a prefix | 2 |
 //! | 1,000 shards | 2 |

@@ -14,7 +14,7 @@ const LISTED_EXPORTS_MAX: usize = 10;
 const EXPORTS_MAX: usize = 10_000;
 /// The most folders to search, since each costs three requests in S3. Every export found raises the limit by three.
 const FOLDERS_MAX: usize = 1_000;
-/// The most folders to search only for a note, below exports that take precedence.
+/// The most deeper folders to search just to name, in a note, the exports that were skipped.
 const DEEPER_FOLDERS_MAX: usize = 100;
 
 /// The folder of the only export at or below the location, if there is one. Several exports are an error.
@@ -26,8 +26,8 @@ pub fn find(objects: &Objects, location: &str, findings: &Findings) -> Result<Op
     }
 }
 
-/// The folders of the exports at or below the location. If there are exports directly under it, deeper ones are left
-/// out, which a note says.
+/// The folders of the exports at or below the location. If there are exports directly under it, deeper exports are
+/// skipped and named in a note.
 pub fn find_all(objects: &Objects, location: &str, findings: &Findings) -> Result<Vec<String>, CommandError> {
     let exports = search(objects, location, EXPORTS_MAX, findings)?;
     if exports.len() > EXPORTS_MAX {
@@ -116,8 +116,8 @@ fn has_export_id(path: &str) -> bool {
     name.split_once('-').is_some_and(|(time, _)| time.len() >= 13 && time.bytes().all(|it| it.is_ascii_digit()))
 }
 
-/// Names the exports in and below `folders`. The user may not be allowed to read those, so an error only ends the
-/// search.
+/// Adds a note that names the skipped exports in and below `folders`. The user may not be allowed to read those
+/// folders, so an error only ends the search.
 fn note_deeper(objects: &Objects, location: &str, mut folders: VecDeque<String>, findings: &Findings) {
     let mut exports = Vec::new();
     let mut search = || {

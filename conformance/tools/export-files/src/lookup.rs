@@ -175,7 +175,7 @@ pub(crate) fn json(item: &Item) -> Value {
     Value::Object(attributes.collect())
 }
 
-/// The item that a record leaves behind.
+/// The item of a full export's record, or the new image of a change. `None` for a deletion.
 pub(crate) fn new_image(record: &ExportRecord) -> Option<&Item> {
     match record {
         ExportRecord::Item(item) => Some(item),

@@ -86,11 +86,11 @@ pub fn load(
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Purpose {
     Verification,
-    /// Its items are compared with others, which a full export allows even if its manifests are unusable.
+    /// The items are compared with another input. A full export is then loaded even if its manifests are unusable.
     Comparison,
 }
 
-/// Like [`load`].
+/// Like [`load`], with a [`Purpose`] that decides what happens if the manifests are unusable.
 pub(crate) fn load_for(
     purpose: Purpose,
     number: usize,
@@ -207,7 +207,7 @@ impl ManifestLoader<'_> {
             return Ok(None);
         };
         let Salvaged { content: summary, mut faults } = Summary::salvage(&summary);
-        // What stands in for an invalid field would contradict the others.
+        // `salvage` puts a placeholder into each invalid field, which would fail the checks between fields too.
         match &summary {
             Some(summary) if faults.is_empty() => faults = summary_faults(summary),
             Some(summary) => faults.extend(summary.kind().err()),

@@ -1,7 +1,8 @@
 //! Classifies overlaps between the periods of incremental exports, and the differences that an overlap may cause.
 //!
-//! An item that is created in the overlap and deleted in the same period looks like a lost one, so the exports are then
-//! not fully verified.
+//! For example, one export covers 10:00-11:00 and the next 10:30-12:00. An item that is created at 10:45 and deleted at
+//! 11:30 has a record in the first export, but none in the second. It looks like a lost item, so the exports are then
+//! reported as not fully verified.
 
 use lookback_formats::laws::Mismatch;
 use lookback_formats::manifest::ExportKind;

@@ -45,12 +45,12 @@ pub fn sort_and_choose_comparison(
     if !inputs.exports.iter().enumerate().all(|(number, export)| export.kind.is_incremental() == (number > 0)) {
         let rule = "give one full export, and only incremental ones by --incremental";
         let first_table = inputs.exports.first().map(|it| &it.summary.table_id);
-        let stranger = inputs
+        let unrelated = inputs
             .exports
             .iter()
             .skip(1)
             .find(|export| !export.kind.is_incremental() || Some(&export.summary.table_id) != first_table);
-        if let Some(export) = stranger.filter(|_| !has_against) {
+        if let Some(export) = unrelated.filter(|_| !has_against) {
             return Err(CommandError(format!(
                 "{} is no incremental export of the first export's table: {rule}; --against compares two full exports",
                 export.location()
@@ -67,7 +67,7 @@ pub fn sort_and_choose_comparison(
     inputs.ends_with_incremental_export = !has_against;
     let (relation, notes) = check_chain_without_final_export(inputs, findings)?;
     if relation.is_none() {
-        // Its Scan would cost money, and be compared with nothing.
+        // After a gap nothing is compared, so do not pay for a Scan of the table.
         inputs.last_table = None;
     }
     Ok((relation, notes))

@@ -1,11 +1,11 @@
-//! Says how far a Scan has come.
+//! Formats the progress of a Scan.
 
 use std::time::Duration;
 
 use indicatif::HumanDuration;
 use lookback_command::counted;
 
-/// The speed of a shorter time says too little.
+/// Before this much time has passed, the speed is too uncertain to estimate the time left.
 const ELAPSED_MIN: Duration = Duration::from_secs(5);
 
 /// The number of items that were `read` in `elapsed`, and, while that is less than `estimate`, the total and the time

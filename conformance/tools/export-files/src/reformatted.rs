@@ -6,7 +6,7 @@ use lookback_formats::manifest::{FileEntry, Summary};
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
 /// The manifest as the service formats it: no white space, except a line feed after each entry if it is in JSON Lines
-/// format (manifest-files.json). What is no JSON stays as it is, so that its faults are reported as they are.
+/// format (manifest-files.json). Invalid JSON is returned unchanged, so that errors describe the actual file.
 pub fn compact(bytes: &[u8], is_json_lines: bool) -> Vec<u8> {
     if parse_json_values(bytes).is_none() {
         return bytes.to_vec();

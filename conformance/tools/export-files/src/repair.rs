@@ -1,4 +1,9 @@
-//! Writes the differing items as the requests that bring the `--against` table or export to the expected state.
+//! Writes the file of `--repair`: the requests that bring the `--against` table or export, the *repaired side*, to the
+//! expected state. The requests are not sent.
+//!
+//! By default, each request has a condition, so that it cannot overwrite a write made after the comparison. An export
+//! with a filter or a projection would make good data look superfluous; [`admission`] and [`losses`] guard against
+//! that.
 
 mod admission;
 mod conditional;
@@ -26,7 +31,7 @@ pub use side::RepairedSide;
 /// How many keys wait in memory for their expected items. Each such batch reads the data files again.
 const PENDING_KEYS_MAX: usize = 500_000;
 
-/// A key that differs: where its expected item is, and what the repaired side has.
+/// A key that differs: the position of its expected item, and the digests of the item that the repaired side has.
 type Difference = (Option<RecordPosition>, Option<RecordDigests>);
 
 /// The output file of `--repair`. It is written as a temporary file and renamed when complete. It holds table data, so
@@ -41,7 +46,7 @@ pub struct RepairFile<'p> {
     overtaken: u64,
     /// The items that get no conditional request, because it would be too long.
     too_wide: u64,
-    /// Why the exports may hold only part of their table. The file is then dropped if it has `losses`.
+    /// Why the exports may have a filter or a projection. If set, a file that would delete or remove data is discarded.
     doubt: Option<&'p str>,
     losses: Losses,
 }
@@ -189,7 +194,7 @@ impl<'p> RepairFile<'p> {
             self.overtaken += 1;
             return Ok(());
         };
-        // The other side may be a table too, and have changed to this item.
+        // If the expected item comes from a live table, it may have changed to this item since the Scan.
         if expected == Some(&item) {
             return Ok(());
         }

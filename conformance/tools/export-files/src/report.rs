@@ -30,7 +30,7 @@ pub struct Report {
     pub notes: Vec<String>,
 }
 
-/// What a verification has found out beyond its [`Report`].
+/// Facts that help to word the result, but are not part of the [`Report`].
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Circumstances {
     /// Whether every file was checked in full, and has no finding.

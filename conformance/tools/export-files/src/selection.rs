@@ -1,7 +1,8 @@
 //! Chooses the exports to verify, where a location holds several.
 //!
-//! Without `--max-age`, or against another export, the user has to name the full export to begin with. If a prefix has
-//! an export of its own, those in deeper folders are only named in a note.
+//! A *chain* is one full export with its incremental exports. If there are several full exports, `--max-age` selects
+//! the newest chain. Without it, or if `--against` is an export, the user has to name the full export to begin with. If
+//! a prefix has an export of its own, the exports in deeper folders are only named in a note.
 
 use lookback_command::{CommandError, counted};
 use lookback_formats::manifest::{ExportKind, Summary};
@@ -40,7 +41,7 @@ pub struct Inventory<'i> {
     incremental: Vec<Listed>,
     /// The folders whose summary is missing or damaged. They stay in a chain, where they become findings.
     damaged: Vec<String>,
-    /// The locations of the exports that have only begun.
+    /// The locations of the exports that have written only their `_started` marker.
     pub unfinished: Vec<String>,
 }
 

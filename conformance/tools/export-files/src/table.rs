@@ -119,7 +119,7 @@ pub async fn send(target: &dyn Target, operation: &str, body: &Value) -> Result<
     send_within(PATIENCE, target, operation, body).await
 }
 
-/// Like [`send`]. Without `patience`, the request is retried only for seconds.
+/// Like [`send`], but retries for `patience`. If that is zero, the default retries of a few seconds remain.
 pub(crate) async fn send_within(
     patience: Duration,
     target: &dyn Target,

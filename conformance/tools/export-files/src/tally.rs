@@ -1,5 +1,5 @@
-//! Counts the differing keys of one class, and tells items that a table may have let expire from those that it has
-//! lost.
+//! Counts the differing keys of one class of [`crate::band`], such as the violations. It also separates missing items
+//! that the table's time to live may have deleted from items that were lost.
 
 use std::collections::BTreeSet;
 

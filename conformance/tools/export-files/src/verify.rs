@@ -74,14 +74,16 @@ pub struct Extras {
     pub keeps_differences: bool,
     /// Ends the verification early.
     pub cancel: Cancel,
-    /// Whether an outage of S3 is waited out from the first request on. Otherwise S3 has to respond once before that.
+    /// Whether even the first request to S3 is retried through an outage. Otherwise S3 has to respond once first, so
+    /// that a wrong endpoint fails fast.
     pub is_patient: bool,
-    /// Exports that end before this instant are too old. That of [`Options::against`] does not count.
+    /// Exports that end before this instant are too old (`--max-age`). The export of [`Options::against`] is not
+    /// checked.
     pub end_min: Option<ManifestTime>,
     /// With `end_min`: exports that end after this instant are dated in the future.
     pub end_max: Option<ManifestTime>,
-    /// Whether the requests of `repair` have no conditions. Otherwise each holds only while its item is as it was
-    /// compared.
+    /// Whether the requests of `repair` have no conditions. Otherwise each fails if its item has changed since the
+    /// comparison.
     pub repair_overwrites: bool,
     /// The service that describes the exports before a repair, if no table is compared.
     pub export_service: Option<Arc<dyn Target>>,
@@ -113,7 +115,7 @@ pub struct Verified {
     pub report: Report,
     /// How many distinct keys were compared.
     pub keys: u64,
-    /// What the last line needs to tell damage from later writes.
+    /// What the summary line needs to distinguish damage from later writes.
     pub circumstances: Circumstances,
     /// The exports and live tables that were read.
     pub(crate) inputs: ComparedInputs,
@@ -214,7 +216,7 @@ pub fn verify_with(
         };
         currency::check_age(chain, (end_min, extras.end_max), &findings)?;
     }
-    // A table's own statistic is hours old, and that of a new table is 0.
+    // For the progress display, the export's count helps: a table's ItemCount is hours old, and is 0 for a new table.
     if let Some(full) = inputs.exports.first().filter(|it| it.summary.item_count != UNKNOWN_COUNT) {
         for (_, table) in inputs.tables() {
             let estimate = &table.scan.items_estimate;

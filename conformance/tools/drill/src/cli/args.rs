@@ -218,7 +218,8 @@ impl DrillArgs {
         [role, region, owner, backup, instant].into_iter().flatten().collect()
     }
 
-    /// The regions of the source and of the copy. An ARN names its own, and --region that of a name.
+    /// The regions of the source table and of the copy: from their ARNs or `--copy-region`, and by default `--region`.
+    /// The source's ARN counts only if the copy may be in another region.
     pub(super) fn regions(&self) -> [String; 2] {
         let origin = self.options().origin;
         let point = origin.recovery_point();
@@ -230,8 +231,7 @@ impl DrillArgs {
         [source, copy].map(|it| it.unwrap_or(&self.connection.region).to_owned())
     }
 
-    /// The arguments that connect to the place of the copy, if that is another region or account than `--region` and
-    /// its keys.
+    /// The arguments for connecting to the copy's region and account. `None` if these are the source table's.
     pub(super) fn of_copy(&self, region: String) -> Result<Option<Self>, CommandError> {
         if self.copy_profile.is_some() && !self.aws {
             return Err(CommandError(

@@ -1,7 +1,7 @@
 //! Checks the values of the drill's options, because a mistake that reached the service would be blamed on it. A value
 //! is rejected if it cannot work anywhere. One that an emulator may accept only gets a warning.
 
-/// September 2001. A smaller number is a date without its hyphens, unless the service's clock starts at 0.
+/// September 2001. A smaller value is probably a date without hyphens, unless the service's clock starts at 0.
 const USUAL_INSTANT_US_MIN: i64 = 1_000_000_000 * 1_000_000;
 const EPOCH_S_MAX: f64 = 1e11;
 
@@ -12,7 +12,7 @@ pub fn filled(text: &str) -> Result<String, String> {
     }
 }
 
-/// A value as a script passes it when all went well.
+/// Rejects the typical results of a mistake in a script: an empty value, surrounding blanks, or quotation marks.
 pub fn word(text: &str) -> Result<String, String> {
     let problem = match text {
         _ if text.trim() != text => "the value begins or ends with a blank; remove it",

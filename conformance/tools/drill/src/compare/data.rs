@@ -1,17 +1,21 @@
-//! Compares the items of the copy with an export or with the live table.
+//! Compares the items of the restored table (the copy) with an export of the source table, or with the live source
+//! table.
 //!
-//! A restore may read each item at any time within a tolerance window around the restored instant. Reports call that
-//! window the *band*.
+//! A difference is not necessarily an error: a restore may read each item at any time within a window around the
+//! restored instant, the *band*. So if the copy differs from its new export, the drill looks for writes in the band
+//! with up to 33 incremental exports, or 75 for a recovery point. They show the table every five seconds for a minute
+//! on either side of the instant, and every second within the band of a point in time. A differing item is:
 //!
-//! If the copy differs from the export, the drill looks for writes in the band with up to 33 incremental exports, or 75
-//! for a recovery point. They show the table every five seconds for a minute on either side of the instant, and every
-//! second within the band of a point in time. An item is right if the table had that value within the band, undecided
-//! if it was written within the band, and wrong if it was last written before.
+//! - right if the table had that value within the band;
+//! - undecided if not, but the item was written within the band;
+//! - wrong if the item was last written before the band.
 //!
-//! An item without any write is wrong too. But one that is created and deleted between two exports may show no write,
-//! so it is only undecided if the exports of this table demonstrably omit changes, or if it is extra and some item was
-//! written within the band. If recovery was enabled less than 17 minutes before the instant, the drill has to wait for
-//! later exports, and more keys may stay undecided. A write that both the restore and the export have lost is not seen.
+//! An item without any recorded write is wrong too, with two exceptions, because an item that is created and deleted
+//! between two exports may leave no record. It is undecided if the exports of this table demonstrably omit changes, or
+//! if it is an extra item and some item was written within the band.
+//!
+//! If recovery was enabled less than 17 minutes before the instant, the drill has to wait for later exports, and more
+//! keys may stay undecided. A write that both the restore and the export have lost is not seen.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -115,7 +119,7 @@ pub async fn compare(
             classification_result =
                 classify_differences(work, bucket, verified, inputs, expiry, &mut data, &mut report.not_proved).await
         }
-        // A backup may differ from an export of its instant by any write of that minute.
+        // Not for the copy of a backup: any write within a minute of the instant may make it differ from the export.
         ComparedWith::GivenExport(_)
             if plan.is_copy_successor
                 && !plan.options.is_copy_of_backup
@@ -188,8 +192,8 @@ fn unclassified_result(verification: &verify::Report, reference: &str, items: u6
     })
 }
 
-/// Classifies the differences with incremental exports around the restored instant. A write within the restore's
-/// tolerance window can explain a difference.
+/// Classifies the differences with incremental exports around the restored instant. A write within the band can explain
+/// a difference.
 async fn classify_differences(
     work: &Work,
     bucket: &Bucket,
@@ -247,12 +251,13 @@ async fn classify_differences(
             counted(classified.unrecorded, "wrong item"), seconds(periods.step_us)
         ));
     }
-    enter(classified, data);
+    store_classification(classified, data);
     Ok(())
 }
 
-/// Classifies the differences of a copy whose source is gone, so that no incremental export can show its writes. The
-/// export of the instant is then all that the copy can be held to, apart from the keys that the user tolerates.
+/// Classifies the differences of a copy whose source table is gone, so that no incremental export can show its writes.
+/// Every difference from the export is then a violation, except for expired items. If there are no more violations than
+/// `--tolerate` allows, they count as undecided.
 async fn classify_by_export_alone(
     work: &Work,
     verified: Verified,
@@ -265,11 +270,11 @@ async fn classify_by_export_alone(
     if classified.violations <= work.plan.options.tolerated {
         classified.undecided += std::mem::take(&mut classified.violations);
     }
-    enter(classified, data);
+    store_classification(classified, data);
     Ok(())
 }
 
-fn enter(classified: DifferenceClassification, data: &mut Data) {
+fn store_classification(classified: DifferenceClassification, data: &mut Data) {
     data.within_band = classified.explained;
     data.undecided = classified.undecided;
     data.violations = classified.violations;

@@ -1,4 +1,5 @@
-//! Finds out whether the time to live of a given copy may have deleted the items that it lacks.
+//! Finds out whether time to live may have deleted the items that the restored table (the copy) lacks. A restore leaves
+//! time to live off, so this concerns only a *given* copy: an existing table, whose owner may have turned it on.
 
 use lookback_command::{CommandError, counted};
 use lookback_export_files::Expiry;
@@ -12,7 +13,7 @@ use crate::service::require_success;
 
 const DESCRIBE: &str = "DescribeTimeToLive";
 
-/// The time to live of a given copy that lacks items, if that is on.
+/// The copy's time to live. `None` unless the copy is given, lacks items, and has time to live enabled.
 pub async fn read(plan: &Plan, data: &Data) -> Result<Option<Expiry>, CommandError> {
     if plan.options.copy.is_none() || data.count(DifferenceKind::Missing) == 0 {
         return Ok(None);
@@ -24,14 +25,15 @@ pub async fn read(plan: &Plan, data: &Data) -> Result<Option<Expiry>, CommandErr
     }
     let body = require_success(DESCRIBE, response)?;
     let setting = body.at("/TimeToLiveDescription");
-    // Items also go while the setting changes.
+    // Items may also expire while the setting is being changed.
     if !matches!(setting.text("/TimeToLiveStatus"), "ENABLED" | "ENABLING" | "DISABLING") {
         return Ok(None);
     }
     Ok(Some(Expiry { attribute: setting.text("/AttributeName").to_owned(), now_s: plan.service.now().await? }))
 }
 
-/// Without the setting, any missing item may have expired. So only the violations beyond their number are certain.
+/// For a time to live that could not be read: any missing item may have expired, so up to that many violations become
+/// undecided.
 pub fn allow_for_unknown(data: &mut Data, error: &CommandError) {
     let count = data.violations.min(data.count(DifferenceKind::Missing));
     if count == 0 {

@@ -1,4 +1,5 @@
-//! Checks that an export is evidence for the copy: of the whole of its table, at its instant.
+//! Checks that an export is a valid reference for the restored table (the copy): it must be of the right table, of all
+//! its items, and of the restored instant. Otherwise, for example with yesterday's export, equal items prove nothing.
 
 use lookback_export_files::{Extent, Verified};
 use lookback_formats::manifest::ManifestTime;
@@ -7,7 +8,7 @@ use lookback_protocol::time::MINUTE_US;
 use crate::json::JsonPointerExt;
 use crate::plan::{ComparedWith, Plan};
 
-/// Why a comparison with the export would prove nothing.
+/// Why a comparison with the export proves nothing, if so. The text continues a sentence after ", but".
 pub async fn doubt(plan: &Plan, verified: &Verified) -> Option<String> {
     match plan.compared_with {
         ComparedWith::GivenExport(_) => doubt_about_given(plan, verified).await,
@@ -61,7 +62,8 @@ async fn doubt_about_given(plan: &Plan, verified: &Verified) -> Option<String> {
         return Some(format!("{statement}; give --export one of the whole table"));
     }
     let export_us = verified.last_export_us()?;
-    // A SYSTEM backup has to hold every write. One that has lost the last ones equals an earlier export.
+    // A SYSTEM backup has to hold every write up to the deletion of its table. If it has lost the last writes, it still
+    // equals an earlier export.
     if plan.is_system_backup && export_us <= plan.instant_us {
         return (!plan.options.has_no_later_writes).then(|| {
             format!(

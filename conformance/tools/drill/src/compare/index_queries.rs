@@ -1,5 +1,5 @@
-//! Checks, for a sample of an index's keys, that Query follows them. Applications read an index by key, and a Scan does
-//! not test that.
+//! Checks that Query finds a sample of an index's keys, in the right order. Applications read an index by key, and a
+//! Scan does not test that.
 
 use std::cmp::Ordering;
 
@@ -64,7 +64,7 @@ impl IndexQueries<'_> {
     }
 }
 
-/// Orders two items by some attributes. `None` if one lacks an attribute that decides.
+/// Orders two items by the attributes `names`. `None` if an attribute that is needed is missing or differs in type.
 fn compare(names: &[&str], one: &Item, other: &Item) -> Option<Ordering> {
     let mut orders = names.iter().map(|it| order(one.get(*it), other.get(*it)));
     let deciding = orders.find(|it| *it != Some(Ordering::Equal));

@@ -56,15 +56,15 @@ impl Checksum {
     }
 }
 
-/// What the definition of an index of the copy was compared with. The expected content follows from that definition
-/// alone.
+/// Whether the source table confirms the definition of one of the copy's indexes. The expected content is computed from
+/// the copy's own definition, so this says how much a match proves.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Basis {
     /// The source has the same definition.
     Source,
     /// The source is known to have had no such index.
     Added,
-    /// Nothing shows how the source has defined it.
+    /// It is not known how the source table defined the index.
     Unknown,
 }
 
@@ -78,7 +78,7 @@ struct ExpectedIndex {
     /// The names of the projected attributes; `None` if all are projected.
     projected: Option<BTreeSet<String>>,
     expected: Checksum,
-    /// Those of `keys` that make up the sort key.
+    /// The names of the sort key attributes among `keys`.
     sort_key: BTreeSet<String>,
     /// The index keys of some items that belong in the index.
     sample: Sample<Value>,

@@ -58,7 +58,7 @@ impl<T: Clone> Sample<T> {
 /// A sample of a table's items.
 pub struct ItemSample {
     key: KeyNames,
-    /// The key of each in DynamoDB JSON, and its digest.
+    /// For each sampled item: its key in DynamoDB JSON, and the digest of the whole item.
     sample: Sample<(String, Digest)>,
 }
 
@@ -121,7 +121,7 @@ impl ItemSample {
     }
 }
 
-/// A malformed item is empty, and so equals none that is expected.
+/// Parses an item in DynamoDB JSON. A malformed item becomes an empty one, which equals no expected item.
 pub(super) fn parse_item(item: &Value) -> Item {
     let wire = serde_json::from_value(item.clone()).ok();
     wire.and_then(|it| item_from_wire(it).ok()).unwrap_or_default()

@@ -1,7 +1,9 @@
-//! Checks that the copy has the key and the indexes that its table had then (RESTORED-SETTINGS-001, -002).
+//! Checks that the restored table (the copy) has the key and the indexes that the source table had when it was backed
+//! up or restored (RESTORED-SETTINGS-001, -002). Names that end in `then` refer to that time.
 //!
-//! Only a backup of DynamoDB records them all. Today's table may have got, lost or replaced a global index since, so a
-//! difference from that leaves the drill unproved. A recovery point names its indexes, but those may have been
+//! A missing global index fails the check only if the source's indexes of that time are known, as from a DynamoDB
+//! backup. If only today's table is known, it may have gained or replaced the index since, so the check is unproved
+//! (inconclusive). The same holds for a recovery point of AWS Backup: it names its indexes, but those may have been
 //! unfinished.
 
 use std::collections::BTreeSet;
@@ -33,8 +35,8 @@ fn name(index: &Value) -> &str {
     index.text("/IndexName")
 }
 
-/// The indexes that are unfinished, or that the recovery point names and the copy lacks, other than the `compared`
-/// ones.
+/// A message for each index of the copy that is unfinished, and for each that the recovery point names and the copy
+/// lacks. Missing indexes among `compared` are left to the caller.
 fn doubts_about_indexes(copy: &Value, names_then: Option<&BTreeSet<String>>, compared: &[&Value]) -> Vec<String> {
     let restored = || indexes(copy).chain(vectors(copy));
     let known = BTreeSet::from_iter(restored().chain(compared.iter().copied()).map(name));
@@ -60,7 +62,7 @@ pub fn basis(source: &Value, index: &Value, then: SettingsThen, names_then: Opti
     }
 }
 
-/// The check of a copy whose table is gone. Nothing can prove its schema, so there is only one for a fault or a doubt.
+/// The `schema` check if the source table is gone. It cannot pass, so this returns `None` unless something looks wrong.
 pub fn check_without_source(
     copy: &Value,
     key_then: Option<&str>,
@@ -78,17 +80,18 @@ pub fn check_without_source(
     (!doubts.is_empty()).then(|| Check::new("schema", Status::Unproved, doubts.join("; ")))
 }
 
-/// `names_then` are those of the indexes of a recovery point.
+/// The `schema` check of the descriptions `source` and `copy`. `names_then` has the index names that a recovery point
+/// records.
 pub fn check(source: &Value, copy: &Value, then: SettingsThen, names_then: Option<&BTreeSet<String>>) -> Check {
     // `part` is the table or one of its indexes.
-    let retyped = |part: &Value| {
+    let key_type_problem = |part: &Value| {
         let keys = part.list("/KeySchema").iter();
         let mut names = keys.map(|it| it.text("/AttributeName"));
         let name = names.find(|it| key_type(source, it).is_some_and(|kind| Some(kind) != key_type(copy, it)))?;
         Some(format!("the key attribute {name} has another type"))
     };
     let mut problems = Vec::from_iter(match is_same(source, copy) {
-        true => retyped(source),
+        true => key_type_problem(source),
         false => Some("the key differs".to_owned()),
     });
     let mut doubts = Vec::new();
@@ -99,7 +102,7 @@ pub fn check(source: &Value, copy: &Value, then: SettingsThen, names_then: Optio
         .collect();
     for &index in &expected {
         let problem = match restored().any(|it| is_same(index, it)) {
-            true => retyped(index),
+            true => key_type_problem(index),
             false => Some(format!("the index {} is missing or differs", name(index))),
         };
         let Some(problem) = problem else { continue };

@@ -59,7 +59,7 @@ const KINDS: [(SettingKind, &str); 15] = [
     (SettingKind::ResourcePolicy, "resource policy"),
 ];
 
-/// How often a setting is read while its requests fail, although the service responds to others.
+/// How many times a setting is read if its request keeps failing while DescribeTable succeeds.
 const ATTEMPTS: u32 = 6;
 
 /// Whether the reason why a setting was not compared is a server error or a request without a response.
@@ -74,7 +74,7 @@ pub async fn compare(plan: &Plan, copy: &Value) -> Vec<Setting> {
     for (kind, name) in KINDS {
         let mut state = compare_setting(plan, kind, copy).await;
         for _ in 1..ATTEMPTS {
-            // If the service was down, it is back once it describes the copy.
+            // DescribeTable is retried through an outage, so it also waits for the service to come back.
             if !state.as_ref().is_err_and(|reason| may_be_an_outage(reason))
                 || plan.copy_service.table(plan.copy_name()).await.is_err()
             {
@@ -104,8 +104,8 @@ async fn compare_setting(plan: &Plan, kind: SettingKind, copy_table: &Value) -> 
         Some(live) => values::read(&service, kind, live).await.map_err(|error| error.0)?,
         None => values::from_backup_description(kind, &plan.source_description)
             .filter(|value| {
-                // Without its features, a backup still records the table's own capacity, though not that of its
-                // indexes.
+                // A backup without SourceTableFeatureDetails still records the table's own capacity, though not that of
+                // its indexes.
                 plan.knows_features()
                     || kind == SettingKind::OnDemandLimits
                     || (kind == SettingKind::Capacity && value.is_string())

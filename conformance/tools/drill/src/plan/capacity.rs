@@ -89,7 +89,8 @@ pub fn overrides(source: &Value) -> Value {
     }
 }
 
-/// How long the Scans of the copy and its indexes take, in seconds. The live table is read beside the copy.
+/// How long the Scans of the copy and its indexes take, in seconds. A live source table is scanned at the same time as
+/// the copy, so the slower of the two counts.
 pub fn read_time_s(plan: &Plan) -> f64 {
     let source = &plan.expected_copy();
     let time_s = |(number, part): (usize, &Value)| {

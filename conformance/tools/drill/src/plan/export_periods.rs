@@ -1,7 +1,10 @@
 //! Chooses the periods of the incremental exports that show how a table changed around the restored instant.
 //!
-//! A restore may read each item at any time within a tolerance window around that instant, and so may a full export.
-//! Each incremental export samples the table's state at one time in or near those windows.
+//! A restore may read each item at any time within a tolerance window around that instant (the *band*), and so may a
+//! full export. Each incremental export samples the table's state at one time in or near those windows.
+//!
+//! A period lasts at least 15 minutes, so all periods share one distant boundary, the *base*. For example, samples at
+//! 11:59:00, 11:59:05 and 11:59:10 take three exports, which all begin at 11:44:00.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -13,7 +16,7 @@ use crate::record::Band;
 
 /// The shortest period of an incremental export (EXPORT-INCR-006).
 const PERIOD_US_MIN: i64 = 15 * MINUTE_US;
-/// The longest one.
+/// The longest period of an incremental export.
 const PERIOD_US_MAX: i64 = DAY_US;
 /// The number of sampling intervals per tolerance window. Fewer are used if they would be shorter than a second.
 const INTERVALS_PER_WINDOW: i64 = 24;
@@ -23,7 +26,8 @@ const INTERVALS_PER_WINDOW: i64 = 24;
 pub struct ExportPeriods {
     /// The time window in which the restore may read each item.
     pub tolerance_window_us: RangeInclusive<i64>,
-    /// The part of it that proves a key right.
+    /// The part of the tolerance window in which a matching state proves a key right. It is narrower only for
+    /// [`Band::Unknown`], where the copy may be a point-in-time restore.
     pub proving_window_us: RangeInclusive<i64>,
     /// The boundary that all periods share: their start if the point-in-time recovery window reaches back far enough,
     /// else their end.

@@ -1,13 +1,14 @@
-//! What a drill establishes before it judges, whichever option names the copy:
+//! Derives the facts that a drill needs to judge the restored table (the copy). Many combinations of options name a
+//! copy, and this file reduces them to four questions:
 //!
-//! | fact | where it comes from |
+//! | question | where the answer comes from |
 //! | --- | --- |
-//! | which table is the copy | [`super::given`], or the drill's own restore |
-//! | of which instant | `--at`, the backup, the recovery point, or the recovery window |
-//! | with which settings then | [`Plan::settings_then`] and [`Plan::expected_copy`] |
-//! | what can prove it | [`Plan::proving_us`] and [`Plan::proof`] |
+//! | Which table is the copy? | [`super::given`], or the drill's own restore |
+//! | Which instant should it show? | `--at`, the backup, the recovery point, or the recovery window |
+//! | Which settings did the source table have then? | [`Plan::settings_then`] and [`Plan::expected_copy`] |
+//! | Which export can prove the copy right? | [`Plan::proving_us`] and [`Plan::proof`] |
 //!
-//! The verdict, the estimate and the advice ask these, and not the options.
+//! The verdict, the cost estimate and the advice to the user rely on these answers instead of the options.
 
 use std::ops::RangeInclusive;
 
@@ -22,14 +23,14 @@ use crate::record::Proof;
 /// How far the service's clock may be ahead of this machine's, or of the latest restorable time.
 const FUTURE_S_MAX: f64 = 600.0;
 
-/// What the source's description says about the table that the copy was made from.
+/// How well the plan's description of the source table matches the table that the copy was made from.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum SettingsThen {
-    /// It is that table's: a backup has recorded it, or the drill has read it before its restore.
+    /// Exactly: a backup has recorded the description, or the drill has read it just before its restore.
     Known,
-    /// It is of the same table, which may since have got or lost anything but its key and its local indexes.
+    /// The description is of a later time. Anything but the key and the local indexes may have changed in between.
     Later,
-    /// Nothing: the table is gone, or only its name is left.
+    /// Not at all: the source table is gone, or a newer table has its name.
     Unknown,
 }
 
@@ -68,14 +69,14 @@ impl Plan {
         }
     }
 
-    /// The instants as of which an export shows what the copy has to hold.
+    /// The export times for which an export shows what the copy has to hold.
     pub(crate) fn proving_us(&self) -> RangeInclusive<i64> {
         let around = |margin_us| self.instant_us - margin_us..=self.instant_us + margin_us;
         match (&self.point, &self.options.origin) {
             (Some(point), _) => point.proving_us(),
             (None, Origin::Backup(_)) => around(MINUTE_US),
             (None, Origin::At(_)) => around(SECOND_US),
-            // Nobody has asked for this instant, so a later one will do, as the live table does.
+            // The user has named no instant, so a later export is acceptable, just as the live table would be.
             (None, Origin::Latest) => self.instant_us - SECOND_US..=i64::MAX,
         }
     }

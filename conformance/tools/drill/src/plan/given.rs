@@ -1,5 +1,5 @@
-//! Identifies a copy that something else has restored. A name is not enough: a table can be deleted, and another get
-//! its name.
+//! Identifies a *given copy*: an existing restored table that the drill checks (`--copy`, `--restore-job`) instead of
+//! restoring one. Its name is not enough, because the table can be deleted and another created under the same name.
 
 use lookback_command::CommandError;
 use lookback_formats::manifest::ManifestTime;
@@ -102,8 +102,8 @@ impl Plan {
         Err(Obstacle::Lasting(problem))
     }
 
-    /// Whether the service says that the given copy was restored from the backup, or else from the table, that is
-    /// drilled.
+    /// Whether the service confirms that the given copy was restored from the drill's backup or, without a backup, from
+    /// its source table.
     pub(crate) fn is_origin_observed(&self) -> bool {
         let (member, arn) = match self.backup_arn() {
             Some(arn) => ("/RestoreSummary/SourceBackupArn", arn),

@@ -1,5 +1,5 @@
-//! Chooses the key that encrypts the copy. A restore into another region has to name one, and which key a restore job
-//! takes by itself is not known.
+//! Chooses the KMS key that encrypts the restored table (the copy). A restore into another region has to name a key,
+//! and the default key of an AWS Backup restore job is not known.
 
 use serde_json::{Value, json};
 
@@ -15,7 +15,8 @@ pub(crate) enum Key<'a> {
 }
 
 impl Plan {
-    /// `None` if the copy is given, or inherits the key of its source.
+    /// The key to request. `None` if the drill restores nothing (`--copy`), or the copy inherits the source table's
+    /// key.
     pub(crate) fn copy_key(&self) -> Option<Key<'_>> {
         let source_key = self.source_description.text("/SSEDescription/KMSMasterKeyArn");
         let is_beside = self.copy_service.is_beside(&self.service);

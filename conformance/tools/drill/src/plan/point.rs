@@ -1,4 +1,8 @@
-//! Reads a recovery point of AWS Backup. "Rule N" cites `corpus/aws-backup.md`.
+//! Reads a recovery point of AWS Backup: which table it is of, when it read the items, and what it records of the
+//! table's settings. "Rule N" cites `corpus/aws-backup.md`.
+//!
+//! AWS Backup can copy a point to another vault, region or account. In this file, "copy" can mean such a copied point,
+//! as well as the table that the drill restores.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -19,26 +23,27 @@ use crate::service::Service;
 /// A recovery point of a table.
 pub(crate) struct Point {
     description: Value,
-    /// When its job began to run. That is when it most likely read the table.
+    /// When its backup job began to run, which is the most likely time at which the table was read.
     pub instant_us: i64,
-    /// When it may have read an item: from a minute before its creation to its completion (rule 18).
+    /// The time window in which each item may have been read: from a minute before the point's creation to its
+    /// completion (rule 18).
     pub band: [ManifestTime; 2],
-    /// Whether it is a copy of a point that cannot be found. A copy keeps the creation date (rule 58) and completes
-    /// later, so its own band holds the original's, but may end too late.
+    /// Whether this is a copied point whose original cannot be found. A copied point keeps the creation date (rule 58)
+    /// but completes later, so `band` contains the original's window and may end too late.
     pub is_band_too_long: bool,
-    /// What it says about the table of its time (rule 32), or why that cannot be read.
+    /// The restore metadata, which describe the table as it was then (rule 32), or why they cannot be read.
     metadata: Result<Value, String>,
 }
 
-/// The region and the account in an ARN.
-fn place(arn: &str) -> (&str, &str) {
+fn region_and_account(arn: &str) -> (&str, &str) {
     let mut fields = arn.split(':').skip(3);
     (fields.next().unwrap_or_default(), fields.next().unwrap_or_default())
 }
 
+/// Whether the point was copied from another vault, region or account.
 fn is_copy(point: &Value) -> bool {
     let source_vault = point.text("/SourceBackupVaultArn");
-    place(point.text("/RecoveryPointArn")) != place(point.text("/ResourceArn"))
+    region_and_account(point.text("/RecoveryPointArn")) != region_and_account(point.text("/ResourceArn"))
         || !(source_vault.is_empty() || source_vault == point.text("/BackupVaultArn"))
 }
 
@@ -47,14 +52,15 @@ async fn describe(service: &Service, vault: &Value, arn: &str) -> Result<Option<
     service.find("DescribeRecoveryPoint", request).await
 }
 
-/// A point's ARN does not name its vault, so each vault of its region and account is asked. Any other would deny the
-/// request (rule 56), and a policy may keep the drill out of some.
+/// Finds a point by its ARN. The ARN does not name the vault, so each vault of its region and account is asked. Other
+/// vaults would deny the request (rule 56). A policy may deny access to some vaults, so an error counts only if no
+/// vault has the point.
 async fn search(service: &Service, arn: &str) -> Result<Option<Value>, CommandError> {
     let listing = Listing::of_aws_backup("ListBackupVaults", "BackupVaultList");
     let vaults = service.list(listing, json!({})).await?.unwrap_or_default();
     let may_hold_it = |vault: &&Value| match vault.text("/BackupVaultArn") {
         "" => true,
-        vault_arn => place(vault_arn) == place(arn),
+        vault_arn => region_and_account(vault_arn) == region_and_account(arn),
     };
     let mut failure = None;
     for vault in vaults.iter().filter(may_hold_it) {
@@ -78,8 +84,8 @@ async fn read_metadata(service: &Service, point: &Value) -> Result<Value, String
     }
 }
 
-/// The point that `copy` was made from, as far as the table's account shows it. One run of a plan may have made several
-/// (rule 19), of which the last to complete counts.
+/// The original of the copied point `copy`, as far as the table's account shows it. One run of a backup plan may have
+/// made several points with that creation date (rule 19); the last to complete is returned.
 async fn find_original(service: &Service, copy: &Value) -> Result<Option<Value>, CommandError> {
     let listing = Listing::of_aws_backup("ListRecoveryPointsByResource", "RecoveryPoints");
     let request = json!({ "ResourceArn": copy.at("/ResourceArn"), "ManagedByAWSBackupOnly": true });
@@ -94,7 +100,8 @@ async fn find_original(service: &Service, copy: &Value) -> Result<Option<Value>,
 }
 
 impl Point {
-    /// Finds the point beside the copy or else beside the `source` table, and checks that it is of that table.
+    /// Finds the point in the restored table's region and account (`copy`), or else in the source table's (`source`).
+    /// Checks that it is of the source table.
     pub async fn read([copy, source]: [&Service; 2], arn: &str, options: &Options) -> Result<Self, Obstacle> {
         let (mut found, mut holder) = (search(copy, arn).await?, copy);
         // A job restores only in the point's own account and region (rule 45).
@@ -114,7 +121,7 @@ impl Point {
         })?;
         check(&description, source.region(), options).map_err(Obstacle::Lasting)?;
         let original = match is_copy(&description) {
-            true if place(description.text("/ResourceArn")).0 != source.region() => None,
+            true if region_and_account(description.text("/ResourceArn")).0 != source.region() => None,
             true => find_original(source, &description).await?,
             false => Some(description.clone()),
         };
@@ -140,7 +147,8 @@ impl Point {
         json!({ "TableName": arn.rsplit('/').next(), "TableArn": arn, FEATURES_UNKNOWN: true })
     }
 
-    /// The part of the band that proves an item right.
+    /// The part of `band` in which a matching state proves an item right. If `band` may end too late, that part ends at
+    /// most a minute after the instant.
     pub fn proving_us(&self) -> RangeInclusive<i64> {
         let [ManifestTime(from_us), ManifestTime(to_us)] = self.band;
         match self.is_band_too_long {
@@ -153,13 +161,13 @@ impl Point {
         self.metadata.as_ref().err().map(String::as_str)
     }
 
-    /// The name of the partition key. No other value about the schema has its format on record (rule 32).
+    /// The name of the partition key. It is the only schema value in the metadata whose format is known (rule 32).
     pub fn partition_key(&self) -> Option<&str> {
         Some(self.metadata.as_ref().ok()?.text("/primaryPartitionKey")).filter(|it| !it.is_empty())
     }
 
-    /// The names of the indexes that the table had then. The format of this value is not on record, so only a list that
-    /// names some is believed.
+    /// The names of the indexes that the table had then. The format of this value is not known, so only a non-empty
+    /// list of names is trusted.
     pub fn index_names(&self) -> Option<BTreeSet<String>> {
         let listed = self.metadata.as_ref().ok()?.text("/secondaryIndices");
         let listed: Vec<Value> = serde_json::from_str(listed).ok()?;
@@ -171,7 +179,8 @@ impl Point {
         Some(names).filter(|it| !it.is_empty())
     }
 
-    /// The size and the capacity with which a job restores the point. `today` fills in what the point does not say.
+    /// A description with the size and the capacity that a table restored from the point will have. `today`, the source
+    /// table's current description, fills in what the point does not record.
     pub fn expected_copy(&self, today: &Value) -> Value {
         let units = match &self.metadata {
             // An on-demand table has no number there, or 0.
@@ -183,8 +192,8 @@ impl Point {
         let names = self
             .index_names()
             .unwrap_or_else(|| BTreeSet::from_iter(indexes(today).map(|it| it.text("/IndexName").to_owned())));
-        // The point has neither the size nor the capacity of an index, so each counts as much as the table, or as it
-        // has today.
+        // The point records neither the size nor the capacity of an index. So assume the table's, or the index's
+        // current capacity if that is higher.
         let index = |name: &String| {
             let mut local = today.list("/LocalSecondaryIndexes").iter();
             let is_local = local.any(|it| it.text("/IndexName") == name);
@@ -210,7 +219,7 @@ impl Point {
         })
     }
 
-    /// Whether this table is the point's source, and not a namesake in another account or of a later time.
+    /// Whether this table is the point's source, and not one of the same name in another account or created later.
     pub fn is_of(&self, table: &Value) -> bool {
         let [_, ManifestTime(completed_us)] = self.band;
         table.at("/TableArn") == self.description.at("/ResourceArn")
@@ -225,8 +234,8 @@ impl Point {
     /// account.
     pub fn restore_role<'a>(&'a self, options: &'a Options) -> Result<&'a str, CommandError> {
         let (role, arn) = (self.description.text("/IamRoleArn"), self.description.text("/RecoveryPointArn"));
-        let (_, account) = place(arn);
-        let own_role = Some(role).filter(|it| place(it).1 == account);
+        let (_, account) = region_and_account(arn);
+        let own_role = Some(role).filter(|it| region_and_account(it).1 == account);
         options.restore_role.as_deref().or(own_role).ok_or_else(|| {
             CommandError(format!(
                 "the recovery point was not made by a role of its account {account}; give --restore-role one that AWS Backup may restore with"
@@ -238,7 +247,7 @@ impl Point {
 /// Checks that a point can be restored, and that it is of the table that the options name.
 fn check(point: &Value, source_region: &str, options: &Options) -> Result<(), String> {
     let (kind, status, arn) = (point.text("/ResourceType"), point.text("/Status"), point.text("/ResourceArn"));
-    let (name, (region, _)) = (arn.rsplit('/').next().unwrap_or_default(), place(arn));
+    let (name, (region, _)) = (arn.rsplit('/').next().unwrap_or_default(), region_and_account(arn));
     if kind != "DynamoDB" {
         Err(format!("the recovery point is of {kind}; give --backup one of a DynamoDB table"))
     } else if options.table.as_ref().is_some_and(|it| it.rsplit('/').next() != Some(name)) {

@@ -64,8 +64,8 @@ impl Quotas {
     }
 }
 
-/// A lower bound. The newest exports are listed first, and 90 days of them take minutes to read, so the count ends at a
-/// page without a running one.
+/// A lower bound on the number of running exports. Listing all exports of 90 days takes minutes. The newest come first,
+/// so the count ends at the first page without a running export.
 async fn running_exports(service: &Service) -> Option<usize> {
     let (mut request, mut count) = (json!({ "MaxResults": EXPORTS_PER_PAGE }), 0);
     while count <= RUNNING_EXPORTS_DEFAULT_MAX {

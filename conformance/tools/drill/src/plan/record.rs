@@ -1,4 +1,4 @@
-//! What a plan enters into the record before anything is restored.
+//! Builds a drill's initial report (its *record*) from the plan, before anything is restored.
 
 use lookback_client::Target;
 use lookback_formats::manifest::ManifestTime;
@@ -54,7 +54,7 @@ impl Plan {
         }
     }
 
-    /// How accurate the copy has to be.
+    /// The time window in which the restore may have read each item. It depends on how the restored table was made.
     pub(crate) fn band(&self) -> Band {
         let options = &self.options;
         let has_summary = |member: &str| {

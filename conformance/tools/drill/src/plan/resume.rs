@@ -1,4 +1,8 @@
-//! Decides how a drill goes on from the file of `--resume`: with its copy, from the start, or only with its clean-up.
+//! Decides how a drill continues from the file of `--resume`:
+//!
+//! - If it has its verdict already, or an obstacle prevents it from continuing, it only cleans up.
+//! - If its restored table (the copy) exists or may still appear, it continues with that copy.
+//! - Otherwise it starts again.
 
 use lookback_client::body::table_name;
 use serde_json::{Value, json};
@@ -36,7 +40,7 @@ impl Plan {
             }
         };
         let has_copy = is_copy_found || (self.starts_job() && state.has_unknown_job());
-        // A failure is final. Only a slow restore leaves something to compare, and its times are kept.
+        // A failed check is final. The exception is `time`: a slow restore can still be compared if its copy exists.
         let is_judged = state.record.as_ref().is_some_and(|record| {
             let mut failures = record.checks.iter().filter(|it| it.status == Status::Failed);
             record.is_complete || failures.any(|it| it.name != "time" || !has_copy)
@@ -68,7 +72,7 @@ impl Plan {
             Ok(()) => None,
             Err(obstacle @ Obstacle::Passing(_)) if !is_stale => return Err(obstacle),
             Err(Obstacle::Lasting(why) | Obstacle::Passing(why)) => {
-                // The advice after the reason is for a new drill.
+                // Messages have the form "reason; advice". The advice is meant for a new drill, so it is dropped.
                 let reason = why.split("; ").next().unwrap_or_default();
                 Some(Ending::Obstructed(reason.to_owned()))
             }
@@ -80,7 +84,7 @@ impl Plan {
         Ok(())
     }
 
-    /// The time from the drill's start to that of this invocation, unless they are the same.
+    /// The time from the drill's first start to the start of this invocation. `None` unless the drill is resumed.
     pub(super) fn resumed_after_s(&self) -> Option<f64> {
         let state = self.checkpoint.get();
         let requested_s = Some(state.timing.requested_s).filter(|it| *it > 0.0);

@@ -17,7 +17,7 @@ const PERIOD_DAYS_MAX: u64 = 35;
 pub enum Obstacle {
     /// What the drill needs does not exist, so a resumed one has to end.
     Lasting(String),
-    /// A later invocation may succeed.
+    /// A transient error: a later invocation may succeed.
     Passing(String),
     /// The file of `--resume` is of another drill.
     Mismatch(String),
@@ -59,8 +59,8 @@ impl RecoveryWindow {
         }))
     }
 
-    /// Warns that the backup which a deletion of the table leaves may not last for the documented 35 days
-    /// (SYSTEM-BACKUP-005).
+    /// Warns that the SYSTEM backup, which DynamoDB makes when the table is deleted, may not last for the documented 35
+    /// days (SYSTEM-BACKUP-005).
     pub fn short_period_warning(&self, table: &str) -> Option<String> {
         let days = self.period_days.filter(|it| *it < PERIOD_DAYS_MAX)?;
         let period = match days {
@@ -76,7 +76,7 @@ impl RecoveryWindow {
 
 /// What DescribeBackup says.
 pub struct Backup {
-    /// What it has recorded of its table, in the shape of a table's description.
+    /// What the backup records of its source table, in the shape of a table description.
     pub table: Value,
     pub instant_us: i64,
     pub is_system: bool,

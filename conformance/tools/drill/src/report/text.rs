@@ -153,7 +153,8 @@ impl Report {
         (!same.is_empty()).then(|| same.join(", "))
     }
 
-    /// The band, why it is that one, and its ends if differences were judged by it.
+    /// Describes the band, the time window in which the restore may have read each item: its width, the reason for that
+    /// width, and its ends if differences were classified.
     pub(super) fn band_text(&self) -> Option<String> {
         let (width, kind, authority) = match self.band? {
             _ if self.is_system_backup => {

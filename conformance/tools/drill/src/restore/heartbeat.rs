@@ -1,6 +1,6 @@
 //! A running restore drill keeps updating a heartbeat tag on its restored table (the copy). `lookback sweep`, which
-//! deletes leftovers and may run on another machine, uses the tag to tell a running drill from a killed one. A drill
-//! whose folder in S3 may have no copy of its own beside it updates a file there.
+//! deletes leftovers and may run on another machine, uses the tag to tell a running drill from a killed one. If the
+//! drill has no copy of its own to tag in the source table's region and account, it updates a file in its S3 folder.
 
 use std::convert::Infallible;
 use std::time::{Duration, Instant};
@@ -50,10 +50,10 @@ pub async fn send_periodically(work: &Work, copy: Option<&Value>) -> Infallible 
 
 /// Whether the drill that owns `copy` is still running: its heartbeat tag changes within `timeout`.
 pub async fn is_alive(service: &Service, copy: &Value, timeout: Duration) -> Result<bool, CommandError> {
-    changes(service, timeout, async || read_tag(service, copy).await).await
+    changes_within(service, timeout, async || read_tag(service, copy).await).await
 }
 
-/// Whether the drill that owns `copy` has had a heartbeat, and it is long past.
+/// Whether `copy` has a heartbeat tag that is older than [`STALE_MS`].
 pub async fn has_stopped(service: &Service, copy: &Value) -> Result<bool, CommandError> {
     Ok(read_tag(service, copy).await?.is_some_and(|it| is_stale(&it)))
 }
@@ -73,10 +73,10 @@ fn is_stale(heartbeat: &str) -> bool {
 /// `timeout`.
 pub async fn is_alive_in(service: &Service, folder: &Folder, timeout: Duration) -> Result<bool, CommandError> {
     let read = async || Ok(folder.etags(service, FILE).await?.pop());
-    Ok(read().await?.is_some() && changes(service, timeout, read).await?)
+    Ok(read().await?.is_some() && changes_within(service, timeout, read).await?)
 }
 
-async fn changes(
+async fn changes_within(
     service: &Service,
     timeout: Duration,
     read: impl AsyncFn() -> Result<Option<String>, CommandError>,
@@ -89,7 +89,7 @@ async fn changes(
     if first.as_deref().is_some_and(is_stale) {
         return Ok(false);
     }
-    // The drill beats in real time, whatever the service's clock does.
+    // A drill updates its heartbeat in real time, whatever the service's clock does.
     let started = Instant::now();
     while started.elapsed() < timeout {
         tokio::time::sleep(Duration::from_millis(500)).await;

@@ -29,7 +29,7 @@ pub async fn start(plan: &Plan, point: &Point) -> Result<(), CommandError> {
         // The time is saved before the request, so that its repetition has the same token and starts no second job.
         let token = format!("{}-{}", plan.name(), (plan.checkpoint.get().timing.requested_s * 1e3).round());
         let request = with_member(request.clone(), "IdempotencyToken", token);
-        super::settle(plan, START, service.send(START, &request).await)
+        super::restore_response(plan, START, service.send(START, &request).await)
     };
     let started = service.poll("the account's quota to allow the restore job", attempt).await?;
     let id = started.text("/RestoreJobId").to_owned();

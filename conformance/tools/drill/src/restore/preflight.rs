@@ -38,7 +38,8 @@ pub async fn check(work: &Work) -> Result<(), CommandError> {
     })
 }
 
-/// Fails if the copy, which does not exist yet, may not be deleted. A policy is applied before the table is looked for.
+/// Fails if permission to delete the copy is missing. The copy does not exist yet, but AWS checks permissions before it
+/// looks for the table.
 async fn try_deletion(service: &Service) -> Result<(), String> {
     let mut ledger = service.target.ledger().clone();
     let (target, copy) = (service.target.as_ref(), service.copy());
@@ -58,7 +59,7 @@ async fn try_bucket(work: &Work, bucket: &Bucket) -> Result<(), String> {
     };
     let has_files = service.may_have(&folder.resource());
     service.adopt(folder.resource());
-    // S3 deletes a missing object too. Asking for that first leaves no file where deletions are denied.
+    // S3 accepts the deletion of a missing object. Trying that first avoids writing a file that cannot be deleted.
     let written = match delete().await {
         Ok(_) => work.write_file(bucket, PROBE, String::new()).await.map_err(|error| format!(
             "the bucket {name} takes no writes: {error}; correct the policy (docs/tools/drill.md), or give --export-kms-key if it demands KMS"

@@ -1,4 +1,6 @@
-//! The work that a drill has under way, which has to end before the clean-up.
+//! Tracks a drill's work in progress: its current step, its threads, and its requests that create files in S3. The
+//! threads and requests have to end before the clean-up, or files could appear after it. Created resources go into the
+//! *ledger*, the list of what the clean-up deletes.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -75,15 +77,15 @@ impl Progress {
     }
 }
 
-/// A plan that is being carried out, with its threads and its requests that lead to files.
+/// A plan that is being carried out, with its threads and its requests that create files in S3.
 pub struct Work {
     pub plan: Plan,
     pub progress: Progress,
     pub cancel: Cancel,
-    /// Each blocking task holds it for reading.
+    /// Each blocking task holds a read lock, so taking the write lock waits for all of them.
     blocking_work: Arc<tokio::sync::RwLock<()>>,
     /// Whether an export request got no response or a server error, so that an export with an unknown ARN may be
-    /// running. Locked while a request that leads to files is in flight, so that the clean-up misses none.
+    /// running. Locked while a request that creates files is in flight, so that the clean-up misses none.
     has_unknown_export: Arc<tokio::sync::Mutex<bool>>,
 }
 
@@ -117,7 +119,7 @@ impl Work {
         drop(tokio::time::timeout(CANCEL_WAIT_MAX, self.blocking_work.write()).await);
     }
 
-    /// Waits for the requests that lead to files, and returns whether an export with an unknown ARN may be running.
+    /// Waits for the requests that create files, and returns whether an export with an unknown ARN may be running.
     pub async fn has_unknown_export(&self) -> bool {
         *self.has_unknown_export.lock().await
     }

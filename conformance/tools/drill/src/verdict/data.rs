@@ -1,9 +1,14 @@
-//! Says what a comparison of the copy's items proves.
+//! Turns the counts of differing items into the `data` check of the restored table (the copy).
 //!
-//! A given copy that lacks an expired item, and has time to live enabled, is unproved: the item may have been deleted
-//! after the restore. A copied recovery point has the band of its original; if that is gone, late values are only
-//! undecided. For a table that got its name back, differences are undecided with `--of-backup`, or with an export of
-//! another instant. An export with a filter or a projection neither passes nor fails a copy.
+//! One wrong item fails the check. A difference that may be legitimate leaves it *unproved* (inconclusive), unless
+//! `--tolerate` covers it. The comparison counts a difference as such if, for example:
+//!
+//! - the copy is compared with the live table, which may have been written since (*drift*);
+//! - a table of `--copy` has time to live enabled, and lacks an expired item;
+//! - a recovery point was copied, its original is gone, and the item may be too late for the original;
+//! - the copy has taken the name of its deleted source table, and is of a backup (`--of-backup`).
+//!
+//! An export of another instant, or with a filter or a projection, neither passes nor fails a copy.
 
 use lookback_command::counted;
 

@@ -1,4 +1,5 @@
-//! Joins the records of the shards of one drill into one.
+//! Implements `drill --join`: combines the JSON reports (*records*) of CI jobs that each ran one `--shard K/N` of a
+//! drill. The result passes only if all N reports are of the same drill, and every shard passes.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -27,20 +28,20 @@ struct Part<'a> {
 impl<'a> Part<'a> {
     fn read(path: &'a Path) -> Result<Self, String> {
         let text = lookback_command::read(path).map_err(|error| format!("cannot be read: {error}"))?;
-        let foreign = |why: &dyn ToString| {
+        let not_a_report = |why: &dyn ToString| {
             let why = why.to_string();
             format!("is no report of `lookback drill --json` ({why})")
         };
-        let members: Value = lookback_files::json::parse(text.as_bytes()).map_err(|it| foreign(&it))?;
+        let members: Value = lookback_files::json::parse(text.as_bytes()).map_err(|it| not_a_report(&it))?;
         if members.at("/version") != 1 {
-            return Err(foreign(&"it lacks the version 1"));
+            return Err(not_a_report(&"it lacks the version 1"));
         }
-        let mut record = Report::deserialize(&members).map_err(|it| foreign(&it))?;
+        let mut record = Report::deserialize(&members).map_err(|it| not_a_report(&it))?;
         if record.band.is_none() {
             migrate(&mut record);
         }
         let shard = record.shard.as_deref().unwrap_or("0/1");
-        Ok(Self { path, shard: shard.parse().map_err(|it| foreign(&it))?, record })
+        Ok(Self { path, shard: shard.parse().map_err(|it| not_a_report(&it))?, record })
     }
 
     /// What all shards of one drill have in common. Each restores a copy of its own, unless they are given one.
@@ -63,7 +64,8 @@ impl<'a> Part<'a> {
         self.record.data.as_ref().map_or(0, Data::keys)
     }
 
-    /// The check that stands for this shard. What its own job has not accepted counts too.
+    /// The worst result of this shard: of the checks in its report, and of those that follow from `limits`. The `data`
+    /// check of an empty shard is ignored and derived again, because other shards may have keys.
     fn judge(&self, limits: &Limits) -> Check {
         let record = &self.record;
         let is_empty = record.data.as_ref().is_some_and(Data::is_of_empty_shard);
@@ -101,8 +103,8 @@ fn migrate(record: &mut Report) {
     }
 }
 
-/// The members that the options demand of every record. They keep the reports of an earlier drill from passing for this
-/// one's.
+/// The values that every report must have, according to the options. They keep the reports of an earlier drill from
+/// being taken for this one's.
 fn demanded_subject(options: &Options) -> Result<BTreeMap<&'static str, Value>, CommandError> {
     let origin = match &options.origin {
         Origin::Backup(arn) => ("backup", json!(arn)),

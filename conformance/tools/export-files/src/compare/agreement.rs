@@ -1,4 +1,9 @@
-//! Checks the exports that are not applied, because others cover their periods, against those others.
+//! Cross-checks redundant incremental exports against the rest of their chain (a full export and its incremental
+//! exports).
+//!
+//! For example, exports cover 10:00-11:00, 11:00-12:00 and 10:00-12:00. The third covers the first two, so they are
+//! *redundant*, and are not applied to the full export. Still, the second and the third must show the same items as of
+//! 12:00.
 //!
 //! A record shows its item at the end of the period and, with an old image, at the start. An export without a record of
 //! a key shows that both states are the same. Correct exports never show two states of an item for one instant.
@@ -21,7 +26,8 @@ pub(super) struct Disagreement {
     pub record: RecordPosition,
 }
 
-/// The period of an incremental export. `from` and `to` number the instants `start` and `end`.
+/// The period of an incremental export. `from` and `to` are the indexes of `start` and `end` among all distinct
+/// instants.
 struct Period {
     export: usize,
     from: usize,
@@ -37,7 +43,8 @@ struct Period {
 struct State {
     item: Option<Digest>,
     export: usize,
-    /// Whether this rests on an export that is not applied. The relation reports the contradictions among the others.
+    /// Whether the state is derived from a redundant export. Contradictions among the other exports are reported by the
+    /// check of the [`super::Relation`].
     is_redundant: bool,
 }
 
@@ -56,7 +63,8 @@ pub(super) struct Agreement {
 }
 
 impl Agreement {
-    /// `None` if every export is applied. The last input, with which the chain is compared, is no part of it.
+    /// `None` if no export is redundant. The last input is what the chain is compared with, and is not part of the
+    /// chain.
     pub fn of(kinds: &[ExportKind], continuities: &[Continuity]) -> Option<Self> {
         if !continuities.contains(&Continuity::Redundant) {
             return None;
@@ -123,10 +131,11 @@ impl Agreement {
         }
         for period in unchanged {
             let Some(before) = *states.get(period.from)? else {
-                // Only the earlier state could show that a record of the same period changes nothing.
+                // The state at the start of the period is unknown. If another export of the same period has a record,
+                // nothing shows that this record changes nothing, so the exports disagree.
                 let mut others = changed.iter().map(|(other, _)| other);
                 match others.find(|it| (it.from, it.to) == (period.from, period.to)) {
-                    Some(twin) => return disagreement([twin.export, period.export], period.end),
+                    Some(same_period) => return disagreement([same_period.export, period.export], period.end),
                     None => continue,
                 }
             };

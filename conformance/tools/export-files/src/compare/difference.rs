@@ -61,7 +61,7 @@ pub struct Differences {
     pub repeated: u64,
     /// How many items were not compared, because there are more identical items than can be sorted in memory.
     pub uncompared: u64,
-    /// How many keys are not judged, because they may seem to differ only for a record that could not be read.
+    /// How many keys seem to differ, but are not judged because one of their records may have been unreadable.
     pub unread: u64,
     /// How many distinct keys the inputs have.
     pub keys: u64,

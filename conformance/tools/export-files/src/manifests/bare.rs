@@ -1,6 +1,6 @@
-//! Loads a *bare* export: a full export whose data files have no manifests, or only the short ones that other tools
-//! write, with names and counts, or unusable ones. Its records are checked and compared, but it is never sound, because
-//! nothing proves them unchanged.
+//! Loads a *bare* export: a full export whose manifests are missing, unusable or *short*. Short manifests, which other
+//! tools write, have file names and item counts but no ARNs. The records of a bare export are checked and compared, but
+//! the verification never passes, because nothing proves that the files are unchanged.
 
 use lookback_command::CommandError;
 use lookback_formats::Format;
@@ -37,7 +37,8 @@ impl Export {
 }
 
 impl ManifestLoader<'_> {
-    /// Returns `None` if the folder has DynamoDB's own files, or manifests that are not even short ones.
+    /// Returns `None` if the folder has DynamoDB's own metadata files, manifests that are not valid short ones, or no
+    /// data.
     pub(super) fn load_bare(&self) -> Result<Option<Export>, CommandError> {
         let has = |name: &str| self.listed.contains_key(&self.path(name));
         let (found, what) = if has(SUMMARY_MANIFEST) {
@@ -62,8 +63,8 @@ impl ManifestLoader<'_> {
         Ok(Some(export))
     }
 
-    /// For a finished export whose manifests have been reported as unusable: the data files of its folder, unless they
-    /// are incremental.
+    /// Loads the data files of a finished export whose manifests have been reported as unusable. Returns `None` for an
+    /// incremental export.
     pub(super) fn load_despite_manifests(&self) -> Result<Option<Export>, CommandError> {
         let is_finished = self.listed.contains_key(&self.path(SUMMARY_MANIFEST));
         let Some((format, entries)) = self.unlisted_entries().filter(|_| is_finished) else {

@@ -1,4 +1,5 @@
-//! Decides whether exports may be the source of a repair. One from part of a table would delete the rest.
+//! Decides whether exports may be the source of a repair. A repair from an export with a filter or a projection would
+//! delete everything that the export leaves out.
 
 use lookback_command::CommandError;
 use tokio::runtime::Handle;
@@ -7,7 +8,8 @@ use crate::Extras;
 use crate::compared_inputs::ComparedInputs;
 use crate::extent::Extent;
 
-/// Returns why the repair must not delete or remove anything, if it must not.
+/// Returns why the source exports are not known to hold their whole table, unless `--unfiltered` says that they do.
+/// With such a reason, the repair must not delete an item or remove an attribute.
 ///
 /// # Errors
 /// An export on either side has a filter or a projection.
@@ -28,7 +30,7 @@ pub fn admit(inputs: &ComparedInputs, extras: &Extras, runtime: &Handle) -> Resu
     let source_count = inputs.exports.len().saturating_sub(repaired_count);
     let (sources, repaired) = inputs.exports.split_at(source_count);
     let doubt = doubt_about(sources)?;
-    // What the repaired side lacks is only put, so a doubt about it does no harm.
+    // An undetected filter on the repaired side only causes needless writes, so only the error matters here.
     doubt_about(repaired)?;
     Ok(doubt.filter(|_| !extras.is_unfiltered))
 }

@@ -1,4 +1,4 @@
-//! Builds the requests that repair an item only while it is as it was compared.
+//! Builds conditional repair requests, which fail if the item has been written since the comparison.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use serde_json::{Map, Value, json};
 use super::RepairedSide;
 use crate::lookup::{self, value_json};
 
-/// The longest term of a condition, with its AND. So many terms also stay within the limit on operators.
+/// The longest term of a condition, with its AND. [`ATTRIBUTES_MAX`] terms also stay within the limit on operators.
 const TERM_BYTES_MAX: usize = "attribute_not_exists(#999) AND ".len();
 /// How many attributes fit into one condition.
 pub const ATTRIBUTES_MAX: usize = EXPRESSION_BYTES_MAX / TERM_BYTES_MAX;
@@ -27,9 +27,9 @@ pub fn put(table: &str, key: &KeyNames, expected: &Item) -> Value {
 
 /// The action that turns the item `found` into `expected`, or deletes it. `None` beyond [`ATTRIBUTES_MAX`].
 ///
-/// A condition cannot demand that an item has no further attribute, only that it lacks those of given names. So it
-/// names the attributes that other items have, and a changed item is updated and not replaced, which keeps an attribute
-/// of any other name.
+/// A condition cannot demand that an item has no further attribute, only that it lacks attributes of given names. So
+/// the condition also lists the names that other items have. A changed item is updated instead of replaced, so that a
+/// new attribute of any other name survives.
 pub fn change(side: &RepairedSide<'_>, key: &Value, expected: Option<&Item>, found: &Item) -> Option<Value> {
     let attributes = found.iter().chain(expected.into_iter().flat_map(Item::iter));
     let mut attributes = BTreeSet::from_iter(attributes.map(|(name, _)| name.as_str()));

@@ -1,4 +1,5 @@
-//! Tells whether a repair would delete an item or remove an attribute, as a repair from part of a table does.
+//! Detects whether a repair would delete an item or remove an attribute. A repair from an export with a filter or a
+//! projection would do that to good data.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -45,7 +46,7 @@ impl Paths {
     }
 }
 
-/// Watches the requests of a repair for one that deletes or removes.
+/// Tracks whether any request of a repair deletes an item or removes an attribute.
 #[derive(Default)]
 pub struct Losses {
     is_found: bool,

@@ -1,5 +1,5 @@
-//! The table or export of `--against`, as a conditional repair needs it: the comparison has kept only the digests of
-//! its items, and a condition needs their values.
+//! Rereads items of the *repaired side*, the table or export of `--against`. The comparison has kept only their
+//! digests, but the conditions of a repair need their values.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;

@@ -5,15 +5,15 @@ use std::collections::BTreeSet;
 
 use crate::finding::{Check, Finding, Findings};
 
-/// The lines of one data file that are no valid records.
+/// The invalid lines of one data file.
 #[derive(Debug, Default)]
 pub struct InvalidLines {
     count: u64,
-    /// As many of the first as a report can show.
+    /// The findings for the first invalid lines, as many as a report can show.
     first: BTreeSet<Finding>,
     /// How many lines the file has in all.
     pub file_lines: u64,
-    /// The finding, if the manifest lists another number.
+    /// The finding for a number of lines that differs from the manifest's item count.
     pub miscount: Option<Finding>,
 }
 

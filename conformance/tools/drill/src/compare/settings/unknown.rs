@@ -1,4 +1,5 @@
-//! Names what the drill could not compare or does not understand, so that it is never taken for the same.
+//! Lists the settings that the drill could not compare, and the fields of table descriptions that it does not know. A
+//! report thus never implies that these were restored.
 
 use std::collections::BTreeSet;
 
