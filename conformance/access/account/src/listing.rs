@@ -27,7 +27,7 @@ pub(super) struct Inventory {
     pub system: usize,
     /// A message for each listing that failed without ending the clean-up: of the second region, or of the buckets.
     pub unseen: Vec<String>,
-    /// Whether one of those has failed other than by a denial.
+    /// Whether a listing in `unseen` has failed for another reason than a denial.
     pub has_failed_listing: bool,
 }
 
@@ -67,7 +67,7 @@ pub(super) async fn list(target: &dyn Target, filter: &ResourceFilter, backoff: 
         .chain(second_region.map(|_| Caller::OtherRegion))
         .chain(second_account.then_some(Caller::OtherAccount))
     {
-        // A region that the account cannot reach is not worth the patience.
+        // Retry only briefly for the second region and account, which may be unreachable on purpose.
         let backoff = if caller == Caller::Own { backoff } else { &Backoff::default() };
         if let Err(error) = list_tables_and_backups(target, caller, filter, backoff, &mut inventory).await {
             let (_, _, region) = identities.of(caller);

@@ -1,4 +1,5 @@
-//! Tells a listing that was denied, which an account may intend, from one that has failed.
+//! Distinguishes a listing that was denied from one that has failed. An account may forbid a listing on purpose, so the
+//! clean-up only mentions a denial, whereas a failure is worth another attempt.
 
 use lookback_client::Answer;
 use lookback_client::Unreachable;

@@ -26,8 +26,8 @@ const EARLIEST_RUN_MS: u64 = 1_767_225_600_000;
 /// The tolerated clock skew between machines.
 const CLOCK_SKEW_MS_MAX: u64 = 86_400_000;
 
-/// For how long a run may be going, unless the user says otherwise. One on AWS takes hours, and `--minutes` reaches to
-/// a day. Nothing at the service shows whether a run is alive, and what it leaves costs little, so the margin is wide.
+/// For how long a run is assumed to be alive, unless the user says otherwise. A run on AWS takes hours, and `--minutes`
+/// allows a day. The service cannot show whether a run is alive, and leftovers cost little, so the margin is wide.
 const RUN_TIME_MAX: Duration = Duration::from_hours(7 * 24);
 
 /// This machine's time in milliseconds since the Unix epoch.
@@ -48,7 +48,7 @@ pub fn new_resumable_prefix() -> String {
 
 /// The current time in milliseconds, in base 36, and a suffix: short, and sorted by start time.
 fn run_id() -> String {
-    // The two builds of a gate begin together, and may share an S3.
+    // Never use a millisecond twice: the runs on a build and on its baseline start together, and may share an S3.
     static LAST_MS: AtomicU64 = AtomicU64::new(0);
     let mut rest = now_ms();
     while LAST_MS.swap(rest, Ordering::Relaxed) == rest {

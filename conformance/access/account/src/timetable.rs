@@ -1,17 +1,20 @@
-//! Estimates how long a run takes on AWS, and how many calls it makes, from the calls and waits of its cases on the
-//! model.
+//! Estimates how long a run takes on AWS, and how many calls it makes, from a rehearsal of its test cases on the
+//! reference model.
+//!
+//! A run is a series of *batches*. The cases of a batch run concurrently, `jobs` at a time. A case in a long wait does
+//! not count against that limit.
 
 use std::fmt;
 use std::time::Duration;
 
 /// What a call is assumed to take from outside AWS, with its share of the pauses that rate limits require.
 const LATENCY: Duration = Duration::from_millis(100);
-/// A case that pauses no longer than this is polling, and keeps others from starting.
+/// A case that pauses no longer than this is polling, and still counts against the limit of concurrent cases.
 const POLL_PAUSE_MAX: Duration = Duration::from_secs(5);
-/// The calls that begin a run and search for its leftovers, and the time for that.
-const FRAME: (Duration, f64) = (Duration::from_secs(60), 100.0);
+/// The time and the number of calls that a run needs to start, and to search for its leftovers at the end.
+const RUN_OVERHEAD: (Duration, f64) = (Duration::from_secs(60), 100.0);
 
-/// The calls that AWS throttles or puts off are sent again, which the model that makes the plan never asks for.
+/// An allowance for calls that AWS throttles or defers. The reference model causes no such retries in the estimate.
 const SHARE_OF_RETRIES: f64 = 0.1;
 
 /// The time of one case.
@@ -55,7 +58,8 @@ impl Timetable {
         self.batch.push(case);
     }
 
-    /// A case begins at the latest when the others have kept all jobs busy for as long as they can.
+    /// Adds an upper bound for the current batch. At worst, a case starts only after the busy time of all other cases,
+    /// spread over `jobs`, and then takes its whole time.
     pub fn end_batch(&mut self, jobs: usize) {
         let mut cases = std::mem::take(&mut self.batch);
         cases.retain(|it| it.calls > 0.0);
@@ -68,11 +72,11 @@ impl Timetable {
         self.add(end.unwrap_or_default(), cases.iter().map(|it| it.calls).sum());
     }
 
-    /// With its last batch, and with the start and the end of the run.
+    /// The timetable including the unfinished batch and the run's overhead.
     fn whole(&self) -> Self {
         let mut whole = self.clone();
         whole.end_batch(1);
-        whole.add(FRAME.0, FRAME.1);
+        whole.add(RUN_OVERHEAD.0, RUN_OVERHEAD.1);
         whole
     }
 

@@ -1,9 +1,12 @@
-//! The REST protocol of AWS Backup, in both directions.
+//! Translates between AWS Backup's REST protocol and the DynamoDB-style requests that Lookback uses internally.
 //!
-//! Inside Lookback, a call of AWS Backup looks like one of DynamoDB: a target that names the operation, one JSON object
-//! with all members, and `__type` in an error. So guards, retries, faults and the model need no second form. A client
-//! translates just before it sends, and the reference server as soon as it has received. "Rule N" cites
-//! `corpus/aws-backup.md`.
+//! ```text
+//! internally:   X-Amz-Target: AWSBackup.DescribeBackupJob    {"BackupJobId": "42"}
+//! on the wire:  GET /backup-jobs/42
+//! ```
+//!
+//! So the code for retries, faults and the reference model handles only one form of request. A client translates just
+//! before it sends, and the reference server as soon as it has received. "Rule N" cites `corpus/aws-backup.md`.
 
 use lookback_protocol::wire::OPERATION_NAMES;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
@@ -75,7 +78,7 @@ const ROUTES: [(&str, &str, &str); 48] = [
     ("UpdateGlobalSettings", "PUT", "/global-settings"),
 ];
 
-/// The members of a query that are no filter. The name of a filter has `By` before that of its parameter.
+/// The query parameters that are not filters. A filter's member has the prefix `By`: `state` stands for `ByState`.
 const PLAIN_MEMBERS: [&str; 7] = [
     "IncludeDeleted",
     "MaxScheduledRunsPreview",

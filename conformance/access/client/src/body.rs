@@ -1,8 +1,8 @@
 //! Reads the items that a request writes.
 //!
-//! Bodies stay JSON, because a case may send a wrong one on purpose. Whatever has an unexpected shape is passed over
-//! here. The guard has a reader of its own in [`reach`](crate::ledger::reach), because it has to stop at what it cannot
-//! read.
+//! Bodies stay untyped JSON, because a test case may send an invalid one on purpose. Anything with an unexpected shape
+//! is skipped here. That would be unsafe for deciding which tables a request may harm, so
+//! [`reach`](crate::ledger::reach) has a stricter parser.
 
 use serde_json::Value;
 

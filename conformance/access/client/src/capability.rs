@@ -1,4 +1,7 @@
-//! The names that `--lacks` takes, and which requests use them.
+//! The names by which `--lacks` declares what a service does not support, and which requests use each of them.
+//!
+//! A name is a feature (`pitr`), an operation (`ImportTable`), a request member (`CreateTable.TableClass`) or a
+//! [`Need`].
 
 use std::collections::BTreeSet;
 

@@ -34,7 +34,8 @@ pub struct Endpoint {
     credentials: Option<Arc<CredentialCache>>,
     http: HttpClient,
     clock: Option<MovableClock>,
-    /// Whether requests ask for an immediate response although there is no `clock`, so that they make no clock jump.
+    /// Set for a connection that only searches for [expiring](clock::expiring) data. Its requests ask for an immediate
+    /// response although there is no `clock`, so that they do not make the server's clock jump.
     is_search: bool,
     buckets: Option<S3Client>,
     recent_calls: RecentCalls,
@@ -127,7 +128,8 @@ impl Endpoint {
         }
     }
 
-    /// The service in each account and region that is in use, if it lists them.
+    /// A connection for each account and region that is in use, if the service lists them, as the reference server
+    /// does.
     pub(crate) async fn listed_scopes(&self) -> Option<Vec<Self>> {
         let url = format!("{}{SCOPES_PATH}", self.url.as_ref()?);
         let answer = self.http.request_retried("GET", &url, Vec::new(), None).await;
@@ -137,7 +139,7 @@ impl Endpoint {
         Some(identities.map(|it| self.for_search(it)).collect())
     }
 
-    /// The service in the accounts and regions of a run, its own first.
+    /// A connection for each account and region that a run uses, the run's own first.
     pub(crate) fn usual_scopes(&self) -> Vec<Self> {
         let own = &self.description.identities;
         let others = [Caller::OtherAccount, Caller::OtherRegion].map(|caller| {

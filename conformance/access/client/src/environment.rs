@@ -20,7 +20,7 @@ pub struct Environment {
     profile: Option<ProfileSet>,
 }
 
-/// The way on which this process reaches AWS.
+/// How this process reaches AWS: the kind of endpoint, and the proxies.
 #[derive(Default)]
 pub(crate) struct Route {
     pub variant: EndpointVariant,

@@ -59,9 +59,9 @@ impl HttpClient {
         self.child.as_ref().map_or_else(SystemTime::now, |it| it.now())
     }
 
-    /// No connection is used again after the child's clock has moved: the next request would race with its idle
-    /// time-out. Nor after keep-alive has ended, because `Connection: close` does not keep a request off an idle
-    /// connection.
+    /// The connection pool, which is replaced in two cases. After the child's clock has moved, the next request would
+    /// race with the server's idle time-out. After keep-alive was turned off, `Connection: close` alone would not keep
+    /// a request off an idle connection.
     fn transport(&self, closes_connections: bool) -> Arc<Transport> {
         let mut pool = self.pool.lock().unwrap_or_else(PoisonError::into_inner);
         let clock_offset = self.child.as_ref().map_or(Duration::ZERO, |it| it.clock_offset());
@@ -99,7 +99,7 @@ impl HttpClient {
         self.request_or_cut(method, url, headers, body, None).await
     }
 
-    /// With a `cut`, the result is always an error.
+    /// Sends a request. With a `cut`, the connection is closed before the response, so the result is always an error.
     pub(crate) async fn request_or_cut(
         &self,
         method: &str,

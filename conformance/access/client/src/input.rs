@@ -24,7 +24,7 @@ use crate::Operation;
 #[derive(Clone, Default)]
 pub struct Body {
     bytes: Vec<u8>,
-    /// Most requests are writes of items, about which nobody asks, so the bytes are parsed at the first question.
+    /// Parsed on first use, because most requests are item writes, whose `Input` is never needed.
     input: OnceLock<Box<Input>>,
 }
 

@@ -1,8 +1,9 @@
-//! What a run owns, and so may delete.
+//! Records which resources a run owns, so that it deletes all of them and nothing of the user's.
 //!
-//! A table, backup, bucket or object is the run's if its name has the run's prefix, or if a response said that the
-//! run's request created it. The [`Ledger`] learns that from requests and responses, so it does not rely on the
-//! listings under test. [`GuardedTarget`] keeps one below a command, and [`Ledger::clean_up`] deletes what it holds.
+//! A table, backup, bucket or object is the run's if its name has the run's prefix, such as `lb-<run id>`, or if a
+//! response said that the run's request created it. Everything else is *foreign*. The [`Ledger`] learns this from
+//! requests and responses, because the service's listings are under test and may be wrong. [`GuardedTarget`], the
+//! *guard*, feeds a ledger and blocks changes to foreign resources. [`Ledger::clean_up`] deletes what the ledger holds.
 
 mod guard;
 pub mod reach;
@@ -80,9 +81,9 @@ pub struct Ledger {
     adopted: BTreeSet<Resource>,
     /// What may exist and has not been deleted.
     remaining: BTreeSet<Resource>,
-    /// The ARN of the import that fills each such table. The table is not found during the first part of its import.
+    /// For each imported table, the ARN of its import. The table is not found during the first part of the import.
     imports: BTreeMap<Resource, String>,
-    /// The backups that may have been created, and that nothing tells from the user's own. They can only be reported.
+    /// Backups that may have been created, but are indistinguishable from the user's own. They can only be reported.
     unrecognisable: BTreeSet<Resource>,
     has_created: bool,
 }

@@ -1,12 +1,12 @@
 //! The client through which Lookback reaches DynamoDB and S3.
 //!
-//! - [`ConnectOptions::connect`] turns a URL into a [`Target`].
+//! - [`ConnectOptions::connect`] turns a URL into a [`Target`], the interface to a service under test.
 //! - [`Target::call`] sends one [`Request`] as given, with the idempotency token that an SDK would add ([`tokens`]);
 //!   [`retry::call`] also retries transient failures.
 //! - [`s3`] reads and writes objects.
 //! - A request's [`Operation`] and [`Input`] say what it is about, and [`body`] which items it writes.
-//! - Every command shares one `ledger` of what its run owns, one `wait`, one pager ([`pagination`]) and one [`retry`]
-//!   policy.
+//! - The [`ledger`] records what a run has created, so that the run deletes that and nothing else.
+//! - All commands share the code for polling ([`wait`]), [`pagination`] and [`retry`].
 //!
 //! All requests go through [`transport`], which enforces the [`limits`]. Only the AWS SDK's credential providers use
 //! the SDK's own HTTP client.

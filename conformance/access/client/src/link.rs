@@ -1,4 +1,5 @@
-//! What the clients of a service that Lookback has started share.
+//! The state that all HTTP clients of one child process share, when Lookback has started the service itself: the offset
+//! of the child's clock, which signatures need, and the connection pools, which are closed before a restart.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
@@ -14,8 +15,8 @@ use crate::{Unreachable, redirect};
 
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The way to a child process on the loopback address. Requests are signed with the child's time, and its certificate
-/// is not checked: it is often made at the start, and plain HTTP on that port proves no more.
+/// The link to a child process on the loopback address. Requests are signed with the child's time. Its certificate is
+/// not checked: the child often generates it at start-up, and plain HTTP on that port would be no safer.
 #[derive(Debug, Default)]
 pub struct ChildLink {
     clock_offset_us: AtomicU64,
@@ -60,7 +61,7 @@ impl ChildLink {
         (!(502..=504).contains(&status)).then(|| url(scheme))
     }
 
-    /// Gives each further request a connection of its own, so that one which breaks was broken by its request.
+    /// Gives each further request a new connection, so that a broken connection can be blamed on that request.
     pub fn avoid_keep_alive(&self) {
         self.avoids_keep_alive.store(true, Ordering::Relaxed);
     }
@@ -73,8 +74,8 @@ impl ChildLink {
         }
     }
 
-    /// Makes each further request time out at once, because the child has been silent for this long. A refused
-    /// connection would be tried again.
+    /// Makes each further request time out at once, because the child has been silent for this long. The error is a
+    /// time-out because callers would retry a refused connection.
     pub fn give_up(&self, silence: Duration) {
         self.given_up_after.get_or_init(|| silence);
     }

@@ -1,4 +1,4 @@
-//! The one pager: decides what ends a paginated read, and detects one that would never end. Callers do the I/O.
+//! Decides when a paginated read has ended, and detects one that would never end. Callers do the I/O.
 
 pub mod short_page;
 

@@ -1,5 +1,5 @@
-//! Wraps a target with rate limits, retries of throttled calls, patience with an outage, and tracking of in-flight
-//! calls.
+//! Wraps a target for use on AWS: paces its calls, retries throttled ones, optionally waits out an outage, and tracks
+//! the calls in flight.
 //!
 //! Each call runs in its own task, so it completes even if its caller is cancelled. Cleanup waits for these calls,
 //! because a table that one of them creates could otherwise appear after cleanup has listed the tables to delete.
@@ -54,7 +54,7 @@ impl RateLimitedTarget {
         }
     }
 
-    /// Says whether requests wait for minutes while the service does not respond, for a run that is worth it.
+    /// Sets whether requests wait out an outage of some minutes, which suits a run that is expensive to repeat.
     pub fn set_patient(&self, is_patient: bool) {
         self.is_patient.store(is_patient, Ordering::Relaxed);
     }

@@ -1,9 +1,12 @@
-//! Tells from the times of Lookback's own calls that one of them was certainly within its documented rate.
+//! Proves from the times of Lookback's own calls that a call was within its operation's documented rate.
 //!
-//! A call reaches the service at some time between its request and its response. So another call counts against it
-//! unless that had its response a whole second before the request, in real time and on a clock that only Lookback
-//! moves. A slow machine makes more calls count, and never fewer. Rejected calls count too, and so do those of other
-//! accounts and regions.
+//! For example, ListBackups allows 5 calls a second. If it is throttled although Lookback has made only 2 calls in the
+//! last second, the service throttles too early.
+//!
+//! A call reaches the service at some time between its request and its response. So another call counts against the
+//! limit unless it had its response a whole second before this request, both in real time and on the movable clock. A
+//! slow machine makes more calls count, and never fewer. Rejected calls count too, and so do those of other accounts
+//! and regions.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -19,7 +22,8 @@ const WINDOW: Duration = Duration::from_millis(1_010);
 /// The latest calls to one service, of the operations that have a documented rate.
 #[derive(Debug)]
 pub(crate) struct RecentCalls {
-    /// Another client may have used up every limit until then.
+    /// When the recording began. Nothing is proved in the first second, because an earlier client may have used up a
+    /// limit.
     began: Moment,
     state: Mutex<State>,
 }
@@ -87,8 +91,8 @@ pub(crate) struct InFlightCall<'a> {
 }
 
 impl InFlightCall<'_> {
-    /// Ends a call that has its response, and returns whether no second that ends with its arrival can have had too
-    /// many calls.
+    /// Ends a call that has its response. Returns whether it was certainly within the rate, whenever it reached the
+    /// service.
     pub(crate) fn end(self, has_movable_clock: bool) -> bool {
         let is_recent = |ended: &Moment| {
             let is_recent_on_clock = self.sent.moved.saturating_sub(ended.moved) <= WINDOW;

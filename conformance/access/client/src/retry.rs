@@ -1,4 +1,4 @@
-//! The one retry policy, for transient failures: an occasional HTTP 500, a throttle, or a lost connection.
+//! The retry policy of all commands, for transient failures: an occasional HTTP 500, a throttle, or a lost connection.
 //!
 //! | a request gets | it is sent again | it may have had its effect |
 //! |---|---|---|
@@ -7,9 +7,9 @@
 //! | HTTP 500 | five times | yes |
 //! | a broken connection | five times, at once | yes |
 //!
-//! A write that may have had its effect may be applied twice. Nothing that differs afterwards counts, and its program
-//! starts again under new names. If the same write does that to [`STRIKES_MAX`] attempts in a row, its error is no
-//! accident, and is judged as its response.
+//! Retrying such a write may apply it twice, and a counter may then be too high through no fault of the service. So
+//! later mismatches do not count, and the test program starts again with new table names. If the same write spoils
+//! [`STRIKES_MAX`] attempts in a row, its error is no accident, and is judged as the service's response.
 
 use std::time::Duration;
 
@@ -44,7 +44,8 @@ pub struct Backoff {
     lost_connections: u32,
     /// How much longer the pauses go on when the usual number of tries is used up.
     patience: Duration,
-    /// Whether it was given patience. It then has to outlast an outage, so it skips no pause.
+    /// Whether [`Self::with_patience`] has set a time. The retries then have to outlast an outage, so no pause is
+    /// skipped.
     is_patient: bool,
 }
 
@@ -146,8 +147,8 @@ impl Backoff {
             None
         };
         let Some(pause) = pause else { return Ok(false) };
-        // HTTP 500 without an error type is an exception in an emulator. Waiting does not cure that, and some have
-        // thousands.
+        // HTTP 500 without an error type is an uncaught exception in an emulator. Waiting does not cure that, and a run
+        // may meet thousands of them, so retry at once.
         if answer.is_server_error() && answer.error().is_none() && !self.is_patient {
             return Ok(true);
         }
@@ -170,7 +171,7 @@ async fn sleep(pause: Option<Duration>) -> bool {
 }
 
 impl Unreachable {
-    /// If the guard has stopped the request: what it says.
+    /// The reason, if the [guard](crate::ledger::GuardedTarget) has blocked the request.
     pub fn as_refusal(&self) -> Option<&str> {
         match self {
             Self::NotSent(why) => Some(why),

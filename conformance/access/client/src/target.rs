@@ -25,8 +25,9 @@ pub trait Target: Send + Sync {
     /// Lets time pass for the target: advances its clock if it is a virtual one, and sleeps otherwise.
     fn wait(&self, time: Duration) -> BoxFuture<'_, Result<(), Unreachable>>;
 
-    /// Like [`Self::wait`] on a movable clock, and the service's monotonic clocks advance too; `None` if they cannot. A
-    /// service that offers the clock protocol answers for all its clocks. Nothing happens until the result is awaited.
+    /// Like [`Self::wait`] on a movable clock, but the service's monotonic clocks advance too; `None` if they cannot. A
+    /// service that offers the clock protocol is trusted to move all its clocks. Nothing happens until the result is
+    /// awaited.
     fn wait_on_all_clocks(&self, time: Duration) -> Option<BoxFuture<'_, Result<(), Unreachable>>> {
         let wait = async move { self.wait(time).await };
         self.describe().movable_clock.then(|| Box::pin(wait) as _)
@@ -173,7 +174,7 @@ pub struct Request {
     pub caller: Caller,
     /// Closes the connection early, so that there is no response.
     pub cut: Option<Cut>,
-    /// Whether its sender tests a rate. Nothing on the way then delays it, or repeats it after a throttle.
+    /// Set by a test of a rate limit. No wrapper then delays the request, or repeats it after a throttle.
     pub keeps_own_pace: bool,
 }
 
@@ -215,7 +216,8 @@ pub struct RawAnswer {
     /// Whether the times of all calls to this service prove that this one was within the documented rate of its
     /// operation.
     pub is_within_rate: bool,
-    /// The clause by which the reference model has rejected the request. Only a model in this process gives one.
+    /// The id of the documented rule by which the reference model has rejected the request. Only an in-process model
+    /// sets it.
     pub clause: Option<&'static str>,
 }
 

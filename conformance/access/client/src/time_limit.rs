@@ -1,7 +1,8 @@
-//! Bounds how far a run goes beyond the time that its user has given it.
+//! Bounds how far a run may exceed its `--minutes`.
 //!
-//! When that time is up, a run still finishes what its verdict needs. It gives up if a job or a start keeps it waiting
-//! for [`WAIT_MAX`], and in any case after a further time. What is then left is not judged.
+//! When that time is up, a run still finishes what its verdict needs. It gives up if one job of the service, or one
+//! start of the service, keeps it waiting for [`WAIT_MAX`], and in any case after the excess given to
+//! [`TimeLimit::set`]. Unfinished tests then get no verdict.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;

@@ -1,7 +1,8 @@
-//! The one way to wait for a condition: check it, and [`Wait::pause`] until it holds.
+//! Polling, as all commands do it: check a condition, and [`Wait::pause`] until it holds.
 //!
-//! On a movable clock the pauses first advance that clock, which costs nothing. A service may do its work in threads or
-//! on real timers, so once the virtual time is used up the wait continues in real time.
+//! If the service has a *movable clock*, which Lookback can advance, the pauses first advance that clock. Such *virtual
+//! time* costs nothing. A service may do its work in threads or on real timers, so once the virtual time is used up the
+//! wait continues in real time.
 
 pub mod grace;
 
@@ -35,8 +36,8 @@ pub struct Wait {
     moved: Duration,
 }
 
-/// A wait has run out. That says nothing against the service: the result is *not judged*, unless a clause bounds the
-/// time.
+/// A wait has run out. That is no failure of the service, unless its documentation limits the time: the test gets no
+/// verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[must_use]
 pub struct TimedOut {

@@ -1,7 +1,8 @@
-//! The one way to put something between a command and its target.
+//! Middleware for a [`Target`], such as a rate limiter or a cost meter.
 //!
-//! A wrapper implements [`Wrapper`], overrides what it changes, and names itself in [`target_from_wrapper!`]. All else
-//! is forwarded. Every request to S3 arrives at one method, so a wrapper cannot overlook a kind of them.
+//! A wrapper implements [`Wrapper`], overrides the methods that it changes, and passes its type to
+//! [`target_from_wrapper!`]. All other methods are forwarded. Every S3 request goes through the single method
+//! [`Wrapper::s3`], so a wrapper cannot overlook one kind of request.
 //!
 //! [`target_from_wrapper!`]: crate::target_from_wrapper
 

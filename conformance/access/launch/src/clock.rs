@@ -1,4 +1,7 @@
-//! The writing side of the clock library, `lookback-clock-preload`.
+//! Moves the wall clock of other processes by writing an offset into a shared *offset file*.
+//!
+//! A service sees the offset in one of two ways. Either it loads the library `lookback-clock-preload` through
+//! `LD_PRELOAD`, or it runs under the *tracer*, a mode of `lookback-supervisor` that uses `ptrace`.
 
 use std::collections::BTreeMap;
 use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
@@ -8,7 +11,8 @@ use crate::memory_file::MemoryFile;
 
 /// The shared library; empty where it cannot be built.
 const LIBRARY: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/clock.so"));
-/// The offset file begins with two slots of 8 bytes for the wall clock. This byte has the number of the valid one.
+/// The offset file begins with two slots of 8 bytes for the wall clock's offset. This byte says which slot is valid. An
+/// update fills the other slot and then flips this byte, so that readers do not see a half-written offset.
 const SLOT_NUMBER_AT: u64 = 16;
 /// The tracer sets this byte when it meets a Go program.
 const IS_GO_AT: u64 = 17;
@@ -89,7 +93,7 @@ impl PreloadedClock {
     /// Sets the offset that processes see, also to a time before this machine's. [`Self::offset`] does not show it.
     ///
     /// # Errors
-    /// It cannot be written.
+    /// The offset file cannot be written.
     pub fn show_offset(&mut self, offset_us: i64) -> io::Result<()> {
         self.write(offset_us.saturating_mul(1_000), 0)
     }

@@ -1,7 +1,9 @@
-//! Starts a service as a child [`Process`] that never outlives this program, and moves its wall clock with a
-//! [`PreloadedClock`].
+//! Starts the service under test (`--start-cmd`), restarts it, and moves its clock, so that a test of a 35-day
+//! retention need not wait for 35 days.
 //!
-//! [`one_clock`] proves from the timestamps of a service that it follows a moved clock.
+//! Begin with [`started`]. It builds on [`Process`], a child that never outlives this program, and on
+//! [`PreloadedClock`]. [`one_clock`] checks by a service's timestamps that all its accounts and regions follow a moved
+//! clock.
 
 mod clock;
 mod memory_file;

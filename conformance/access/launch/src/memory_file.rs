@@ -3,7 +3,8 @@
 use std::fs::File;
 use std::io;
 
-/// It is gone however this program ends, and does not depend on a temporary folder that allows programs.
+/// A `memfd`. Unlike a temporary file, it disappears however this program ends, and can be executed even if the
+/// temporary folder is mounted `noexec`.
 #[derive(Debug)]
 pub(crate) struct MemoryFile {
     pub file: File,

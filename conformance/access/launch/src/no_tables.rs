@@ -1,5 +1,5 @@
-//! Notices a service that has a server error at every CreateTable. Every case would fail on it, slowly and for that one
-//! reason.
+//! Detects a service that answers every CreateTable with a server error, so that the run can stop with one message.
+//! Otherwise every test case would fail, slowly and for the same reason.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use lookback_client::{Answer, RawAnswer, Request, Target, Unreachable};
 use serde_json::json;
 use tokio::sync::{Mutex, watch};
 
-/// So many tries let a service through that fails most of them, or that needs some seconds after its start.
+/// Enough tries to accept a service that fails most requests, or that needs a few seconds after its start.
 const TRIES: usize = 40;
 const PAUSE: Duration = Duration::from_millis(75);
 
@@ -34,7 +34,8 @@ fn requests(prefix: &str) -> [Request; 2] {
     })
 }
 
-/// Tries to create a table, which `ledger` then has. Says what is wrong if there are only server errors.
+/// Tries to create a table, and records it in `ledger` for the clean-up. Describes the problem if no try succeeds
+/// because of server errors.
 pub(crate) async fn probe(target: &dyn Target, prefix: &str, ledger: &mut Ledger) -> Option<String> {
     let mut error = None;
     for request in requests(prefix).iter().cycle().take(TRIES) {
@@ -45,7 +46,7 @@ pub(crate) async fn probe(target: &dyn Target, prefix: &str, ledger: &mut Ledger
                 // A crash has no error type, but its page may have the cause.
                 error = Some(answer.error().map_or_else(|| answer.shown(), |_| answer.outline()));
             }
-            // A try that failed has left its table.
+            // An earlier try has created the table in spite of its error.
             answer if answer.error() == Some("ResourceInUseException") => {}
             _ => return None,
         }
@@ -58,19 +59,19 @@ pub(crate) async fn probe(target: &dyn Target, prefix: &str, ledger: &mut Ledger
 pub struct TableWatch {
     target: Arc<dyn Target>,
     prefix: String,
-    /// Until it is set, tables are created one at a time, because each failed request leaves the clean-up a table to
-    /// look for.
+    /// Whether a CreateTable has ended with anything but an HTTP 4xx. Until then, tables are created one at a time,
+    /// because each failed request may have created a table that the clean-up has to look for.
     is_settled: Mutex<bool>,
     problem: watch::Sender<Option<String>>,
 }
 
 impl TableWatch {
-    /// The probe's table begins with `prefix`, and is left to the clean-up of the run that owns `target`.
+    /// The name of the probe's table begins with `prefix`. The run's own clean-up deletes that table.
     pub fn new(target: Arc<dyn Target>, prefix: &str) -> Self {
         Self { target, prefix: format!("{prefix}-0"), is_settled: false.into(), problem: watch::Sender::new(None) }
     }
 
-    /// Says what is wrong, once a probe has failed.
+    /// Waits until a probe has failed, and describes the problem.
     pub async fn problem(&self) -> String {
         drop(self.problem.subscribe().wait_for(Option::is_some).await);
         let problem = self.problem.borrow().clone().unwrap_or_default();

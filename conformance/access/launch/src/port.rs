@@ -1,8 +1,8 @@
 //! Chooses the ports of started services.
 //!
-//! A port is unbound from its choice until the service listens, and again during each restart. So it comes from below
-//! the range that systems give to outgoing connections and to listeners on port 0, and on Linux it is reserved among
-//! all processes of Lookback.
+//! Nothing is bound to a port between its choice and the service's `listen`, nor during a restart, so another program
+//! could take it. Ports therefore come from below the system's ephemeral range, and on Linux each is reserved against
+//! other Lookback processes.
 
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher as _, RandomState};
@@ -14,8 +14,8 @@ use tokio::net::TcpSocket;
 
 const RANGE: Range<u16> = 15_000..30_000;
 
-/// A loopback port that was free when it was chosen. No earlier one of this process had its number, which may name a
-/// service's files.
+/// A loopback port that was free when it was chosen. This process never chooses a number twice, because a service may
+/// name its files after its port.
 #[derive(Debug)]
 pub struct Port {
     number: u16,
@@ -66,7 +66,8 @@ fn is_free(number: u16) -> bool {
     socket.set_reuseaddr(cfg!(unix)).is_ok() && socket.bind(([127, 0, 0, 1], number).into()).is_ok()
 }
 
-/// A name that only one process can hold, and that goes with it.
+/// An abstract Unix socket that is named after the port. Only one process can bind it, and the system releases it when
+/// that process ends.
 #[derive(Debug)]
 struct Reservation {
     #[cfg(target_os = "linux")]

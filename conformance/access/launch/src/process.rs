@@ -24,7 +24,7 @@ use supervisor::ProcessTree;
 
 /// How much of the end of a service's output is read.
 const OUTPUT_BYTES_MAX: u64 = 4096;
-/// How much of it is read for an excerpt.
+/// How much of a service's output is read for an excerpt.
 const EXCERPT_BYTES_MAX: u64 = 64 << 10;
 const REMARK_CHARS_MAX: usize = 300;
 /// How many lines of a service's output an error shows.
@@ -40,14 +40,14 @@ pub struct Process {
 /// What all processes of a service have used.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Usage {
-    /// It includes processes that have ended. `None` if the system does not count those.
+    /// The CPU time, including that of ended processes. `None` if the system does not count those.
     pub cpu_ms: Option<u64>,
     pub resident_bytes: u64,
 }
 
 #[cfg(not(target_os = "linux"))]
 impl Process {
-    /// Only Linux tells.
+    /// Always `None`: usage is measured only on Linux.
     pub fn usage(&self) -> Option<Usage> {
         None
     }
@@ -66,7 +66,7 @@ impl Process {
         Self::start_by(ProcessTree::start, spec, port)
     }
 
-    /// Like [`Self::start`], on the clock of this offset file.
+    /// Like [`Self::start`], but under the tracer, which shifts the service's clock by the offset in this file.
     #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
     pub(crate) fn start_traced(spec: &LaunchSpec, port: u16, offset_path: &str) -> io::Result<Self> {
         let supervisor = supervisor::Supervisor::new(&["trace", offset_path])?;
@@ -145,7 +145,7 @@ impl Process {
         let mut text = vec![0; usize::try_from(length).unwrap_or_default()];
         let read = self.tree.read_output_at(&mut text, from);
         text.truncate(read.unwrap_or_default());
-        // Later, a line may be shortened in the middle of a secret.
+        // Hide secrets first: once a line is shortened in the middle of a secret, the secret is no longer recognised.
         let text = String::from_utf8_lossy(&text);
         lookback_command::hide_secrets_in_log(&text, &OPERATION_NAMES).into_owned()
     }
@@ -156,8 +156,8 @@ impl Process {
         self.wait_for_end();
     }
 
-    /// Sends SIGTERM, and after `grace_s` SIGKILL. Dropping the result leaves the service only 5 s more.
-    /// Windows has no signals, so there the service is killed at once.
+    /// Sends SIGTERM, and SIGKILL after `grace_s`. The caller must keep the returned pipe open: dropping it cuts the
+    /// rest of the grace period to 5 s. Windows has no signals, so there the service is killed at once.
     pub(crate) fn begin_stop(&mut self, grace_s: u64) -> Option<ChildStdin> {
         self.tree.begin_stop(grace_s)
     }

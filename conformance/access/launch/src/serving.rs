@@ -1,5 +1,5 @@
-//! Whether a service is up, whoever has started it. An open port does not tell: a service may listen while it loads its
-//! data.
+//! Detects when a service goes down and comes back, by polling ListTables. An open port is not enough, because a
+//! service may already listen while it loads its data.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use serde_json::json;
 
 /// How long a service may take from its start until it serves.
 pub const START_TIMEOUT: Duration = Duration::from_secs(180);
-/// A restart that ends no request is seen only if it outlasts this pause.
+/// The pause between polls for an outage. It is short, because a restart that fits between two polls goes unnoticed.
 const WATCH_PAUSE: Duration = Duration::from_millis(2);
 const RETURN_PAUSE: Duration = Duration::from_millis(25);
 
@@ -23,7 +23,7 @@ pub(crate) async fn lists_tables(target: &dyn Target) -> Option<bool> {
     (!is_transient || answer.not_implemented().is_some()).then(|| answer.is_ok())
 }
 
-/// Completes when the service has missed a request, or a gateway says that it is away.
+/// Completes when a request gets no response, or a gateway reports that the service is unavailable.
 pub async fn until_away(target: &dyn Target) {
     while let Ok(answer) = target.call(&listing()).await
         && !(502..=504).contains(&answer.status)

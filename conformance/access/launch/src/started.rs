@@ -1,7 +1,9 @@
 //! A service that Lookback starts itself (`--start-cmd`), and the choice of its clock.
 //!
-//! The clock is the service's own if it offers the [clock protocol](lookback_client::clock). Otherwise it is moved by
-//! the first [`Mover`] that the service's timestamps prove to work, and else it is the real one.
+//! Tests skip waits by making the service's clock jump. A service that offers the [clock
+//! protocol](lookback_client::clock) does that itself. For any other, Lookback tries each [`Mover`], and keeps the
+//! first one that passes the *proof*: after a jump, the service's own timestamps have jumped too. If no mover works,
+//! the service runs on the real clock.
 //!
 //! The library and the tracer shift the wall clock of the service and all its children, and requests are signed with
 //! the moved time. Sleeps, time-outs, monotonic clocks and file times stay real, except that a Go program's monotonic
@@ -35,8 +37,10 @@ const PRINTED_LINES_MAX: usize = 20;
 /// A way to move the clock of a service from outside.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Mover {
-    /// It comes first, because a traced process cannot use a debugger, LeakSanitizer or `sudo`.
+    /// A library in `LD_PRELOAD`. It is tried first, because a traced process cannot use a debugger, LeakSanitizer or
+    /// `sudo`.
     Library,
+    /// The supervisor traces the service with `ptrace`, which also reaches programs that load no C library.
     Tracer,
 }
 
@@ -49,7 +53,7 @@ impl Mover {
     }
 }
 
-/// Starts instances of one service.
+/// Starts *instances* of one service: copies that run side by side, each with its own ports and clock.
 #[derive(Clone, Debug)]
 pub struct Launcher {
     spec: LaunchSpec,
@@ -148,7 +152,8 @@ impl Launcher {
                 }
                 Err(unproved) => unproved,
             };
-            // Some of its parts may have followed the clock. It ends first, because it may hold a lock on its files.
+            // Do not reuse the instance: some of its processes may have followed the clock. Stop it before the next one
+            // starts, because it may hold a lock on its files.
             instance.stop().await;
             // A mover that does not work may also be what has crashed the service.
             self.incidents().withdraw_from(first_incident);
@@ -162,7 +167,7 @@ impl Launcher {
         Ok(Err(failures.join("; ")))
     }
 
-    /// Returns a running instance, unless this one fails at every CreateTable.
+    /// Checks that the service can create a table. Returns `instance`, or a new one if `instance` has ended meanwhile.
     async fn with_tables(&self, instance: Arc<Instance>) -> Result<Arc<Instance>, CommandError> {
         let output_bytes = instance.output_bytes();
         if let Some(problem) = proof::why_no_table(instance.as_ref()).await {
@@ -179,7 +184,8 @@ impl Launcher {
         }
     }
 
-    /// Says which clock the service has: always if that limits what is judged, and otherwise as a note for `--verbose`.
+    /// Prints which clock the service has: always if that limits what can be tested, and otherwise only for
+    /// `--verbose`.
     fn announce(self, instance: Arc<Instance>) -> (Self, Arc<Instance>) {
         let name = &self.spec.name;
         match self.mover.map(Mover::name) {

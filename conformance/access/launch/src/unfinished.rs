@@ -1,9 +1,5 @@
-//! Tells work that never ends from work that is slow. No clause limits the time of a job, so slow is not wrong.
-//!
-//! A wait that has run out proves nothing by itself. Its caller first makes sure that the work has had its real time,
-//! which is [`REAL_TIME_MIN`] unless it knows better. [`examine`] then advances all of the service's clocks by days,
-//! and watches the work for some more real seconds. Only work that neither ends nor shows any progress is held against
-//! the service.
+//! Distinguishes work that never ends, such as an export that stays `IN_PROGRESS`, from work that is only slow.
+//! DynamoDB's documentation sets no time limit for such work, so being slow is not a defect.
 
 use std::time::Duration;
 
@@ -12,7 +8,7 @@ use lookback_client::{Answer, Request, Target};
 use lookback_reporting::incidents::{Incident, IncidentKind};
 use serde_json::Value;
 
-/// The real time that work on little data deserves.
+/// The real time that work on a small table gets before it is examined.
 pub const REAL_TIME_MIN: Duration = Duration::from_secs(60);
 const JUMP: Duration = Duration::from_secs(3 * 86_400);
 /// The real time after the jump, in which a timer of the service can notice it.
@@ -44,8 +40,8 @@ fn is_pending(status: &str) -> bool {
     status.ends_with("ING") || status == "IN_PROGRESS"
 }
 
-/// Examines the work that `poll` describes. The clock is days ahead afterwards, so nothing that was running may be
-/// judged further.
+/// Examines the work that the Describe request `poll` reports on. The clock is days ahead afterwards, so any test that
+/// was running on this service must not be judged further.
 pub async fn examine(target: &dyn Target, poll: &Request) -> Examination {
     if !poll.operation.is_describe() {
         return Examination::Unknown;

@@ -1,12 +1,13 @@
-//! Decides before which requests `check --persistent` restarts a service: those that rely on a change which it may so
-//! far hold only in memory.
+//! Decides before which requests `check --persistent` restarts a service: those that rely on an *unproved* change, one
+//! that has not survived a restart yet and so may be only in memory.
 //!
-//! That is a restore, an export, and a read of backups, jobs or settings. Reads of items are too frequent, so only the
-//! first of a case gets a restart, and the first after an import.
+//! For example, after CreateBackup the service is restarted before ListBackups. The same goes for restores, exports and
+//! reads of jobs or settings. Reads of items are too frequent for that, so only the first read of a test case gets a
+//! restart, and the first after an import.
 
 /// The operations that return backups, history, jobs or settings. Polls such as DescribeTable are left out, because
 /// they mostly find work in progress, which need not survive.
-const RECALLS: [&str; 13] = [
+const READS_OF_STORED_STATE: [&str; 13] = [
     "DescribeBackup",
     "DescribeContinuousBackups",
     "DescribeContributorInsights",
@@ -36,7 +37,7 @@ impl UnprovedChanges {
     /// Whether a restart has to precede a call. `was_restarted` says whether the current case has already had one.
     pub fn need_restart_before(self, operation: &str, was_restarted: bool) -> bool {
         let reads_unproved_items = READS_OF_ITEMS.contains(&operation) && (self.has_import || !was_restarted);
-        self.has_any && (RECALLS.contains(&operation) || reads_unproved_items)
+        self.has_any && (READS_OF_STORED_STATE.contains(&operation) || reads_unproved_items)
     }
 
     pub fn note_call(&mut self, operation: &str) {

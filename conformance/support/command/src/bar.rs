@@ -10,7 +10,7 @@ const LOG_INTERVAL: Duration = Duration::from_secs(10);
 
 /// A progress bar with a status message. If standard error is not a terminal, it logs a line at intervals instead.
 pub struct Bar {
-    /// For what only one command shows.
+    /// Public so that a command can customise the display.
     pub progress_bar: ProgressBar,
     /// The task that logs the progress while the bar is hidden.
     log_task: Option<JoinHandle<()>>,

@@ -5,7 +5,7 @@
 //! - Numbers with their noun: [`counted`].
 //! - Files: [`read`]; [`begin_run`], [`accept_options`] and [`write_report`] for what a run produces; [`update`] for
 //!   what the user keeps.
-//! - What every report has or lacks: [`warn`], [`hide_secrets`].
+//! - Warnings, which every report lists: [`warn`]. Secrets, which no report may contain: [`hide_secrets`].
 //! - Interrupts: [`listen`].
 
 mod bar;

@@ -1,4 +1,4 @@
-//! Keeps other runs from a file while one reads and replaces it.
+//! An advisory file lock, which keeps concurrent runs from losing each other's changes when both update one file.
 
 use std::fs::{self, File};
 use std::io;
@@ -8,8 +8,8 @@ use same_file::Handle;
 
 use crate::replace::{folder_of, replaceable};
 
-/// A lock on `FILE.lock`, since the file itself gets replaced. Only a killed run leaves that behind, and it then
-/// hinders nobody.
+/// A lock on `FILE.lock`, since `FILE` itself gets replaced by a rename. The lock file is deleted on drop. A killed run
+/// leaves it behind, but unlocked, so it blocks nobody.
 #[derive(Debug)]
 pub struct Lock {
     path: PathBuf,
@@ -36,7 +36,7 @@ impl Lock {
         loop {
             let file = File::create(&path)?;
             lock(&file)?;
-            // The run that had the lock has deleted the file that this one has opened.
+            // The previous holder may have deleted the file after it was opened here. Then lock the new file instead.
             let opened = Handle::from_file(file.try_clone()?)?;
             if Handle::from_path(&path).is_ok_and(|it| it == opened) {
                 return Ok(Self { path, _file: file });

@@ -1,8 +1,8 @@
-//! Keeps an option from being ignored in silence.
+//! Warns about an option that has no effect beside the other options of a command line.
 //!
-//! clap can only reject an option beside another one. Jobs often pass the same options to every step, though, and must
-//! keep working. So each program has a table of its [`Mode`]s: an option that a mode does not read earns a warning. It
-//! is an error only if the run would pass without a test or a safeguard that the user has asked for.
+//! clap could only reject such a combination. But CI jobs often pass the same options to every step, and must keep
+//! working. So each program has a table of its [`Mode`]s, and an option that the selected mode ignores gets a warning.
+//! It is an error only if the run would pass without a test or a safeguard that the user has asked for.
 
 use std::collections::BTreeMap;
 
@@ -29,9 +29,9 @@ pub struct Mode {
 /// The options that a mode does not read.
 #[derive(Clone, Copy, Debug)]
 pub enum Unread {
-    /// These.
+    /// The listed options.
     Only(&'static str),
-    /// All others. An option that is added later then needs no entry.
+    /// All options but the listed ones. An option that is added later then needs no entry.
     AllBut(&'static str),
 }
 

@@ -1,4 +1,4 @@
-//! Standard output.
+//! Prints text for people on standard output, or on standard error if a report goes to standard output (`--json -`).
 
 use std::fs::{self, File};
 use std::io::{self, IsTerminal as _, Write};
@@ -12,7 +12,7 @@ const LOG_COLUMNS: usize = 120;
 /// The names of standard output.
 const NAMES: [&str; 4] = ["-", "/dev/stdout", "/dev/fd/1", "/proc/self/fd/1"];
 
-/// Whether a report or a recording goes there. Text for people then goes to standard error.
+/// Whether a report or a recording goes to standard output.
 static IS_RESERVED: AtomicBool = AtomicBool::new(false);
 
 /// The width of the terminal or CI log; `None` for a pipe, whose lines are not wrapped.

@@ -1,8 +1,9 @@
 //! The life cycle of the files that a run produces: reports, recordings, histories, repairs and saved failures.
 //!
-//! 1. [`begin_run`] refuses an output whose file holds anything but an earlier report. It changes no file.
+//! 1. [`begin_run`] refuses to overwrite anything but an earlier report, which it recognises by a *mark* such as
+//!    `"generator": "Lookback"`. It changes no file.
 //! 2. [`accept_options`] deletes the earlier reports, so a report that exists afterwards is this run's, however the run
-//!    ends.
+//!    ends. Otherwise a CI job could publish yesterday's passing report after a crash.
 //! 3. [`write_report`] writes a report whole or not at all. [`write()`] and [`create`] are for all other files.
 //! 4. [`end_run`] sends the reports that go to a stream, and fails the run if any report is missing.
 
@@ -32,14 +33,14 @@ const RECORDINGS: [&str; 2] = ["record", "history"];
 /// The options that name a file for a later command. The user may still need an earlier one, so no run replaces that
 /// either.
 const FOR_LATER: [&str; 2] = ["repair", "save"];
-/// The inputs that `--json` may bring up to date. Such a file stays until its successor is complete.
+/// The input options whose file `--json` may overwrite. The old file stays until the new one is complete.
 const RENEWABLE: [&str; 4] = ["baseline", "failed", "report", "files"];
-/// The inputs whose results a run presents again, and so their warnings too.
+/// The input options that name earlier reports which the run shows again. Their warnings are repeated too.
 const PRESENTED: [&str; 4] = ["report", "files", "join", "now"];
 /// The folders of which every JSON file is an input.
 const READ_WHOLE: [&str; 2] = ["case-file", "regressions"];
 
-/// It is not set in a program that uses the commands as a library.
+/// Unset if another program uses the commands as a library, and so never calls [`begin_run`].
 static RUN: OnceLock<Run> = OnceLock::new();
 
 struct Run {
@@ -52,7 +53,7 @@ struct Run {
 struct Output {
     named: Named,
     is_input: bool,
-    /// Those of the earlier file, which the user may have narrowed.
+    /// The permissions of the earlier report, which the user may have restricted. The new report gets the same.
     permissions: Option<Permissions>,
     /// Whether this run has written the file.
     is_own: AtomicBool,
@@ -107,10 +108,10 @@ pub fn accept_options() {
     }
 }
 
-/// Lets the run go on after an error, and end with it.
+/// Records an error, which [`end_run`] prints and turns into the exit status. The run continues meanwhile.
 ///
 /// # Errors
-/// There is no run, so the caller has to deal with `error`.
+/// [`begin_run`] was not called, so the caller has to deal with `error`.
 pub fn fail_at_end(error: CommandError) -> Result<(), CommandError> {
     match RUN.get() {
         Some(run) => {
@@ -145,7 +146,7 @@ pub fn end_run(status: ExitCode) -> ExitCode {
     }
 }
 
-/// One name for a regular file, whether it exists or not. `None` for a stream.
+/// The canonical path of a regular file, whether it exists or not. `None` for a stream.
 fn identity(path: &Path) -> Option<PathBuf> {
     let target = regular_target(path).filter(|_| !is_standard_output(path))?;
     let folder = folder_of(&target);
@@ -159,6 +160,7 @@ fn size(path: &Path) -> Option<u64> {
 }
 
 impl Output {
+    /// Checks that the path collides with no input and no other output, and holds nothing that must be kept.
     fn claim(named: Named, inputs: &[Named], others: &[Self]) -> Result<Self, CommandError> {
         let Named { option, path, .. } = &named;
         let file = identity(path);
@@ -215,18 +217,19 @@ impl Output {
         all.filter(move |it| it.named.path == path)
     }
 
-    /// Whether the file could be taken for the result of this run.
+    /// Whether the file is left from an earlier run, and could be mistaken for the result of this one.
     fn has_earlier_result(&self) -> bool {
         match size(&self.named.path) {
             _ if self.is_input => false,
             None => false,
-            // An empty repair says that nothing differs.
+            // An empty `--repair` file is a result too: it says that nothing differs.
             Some(0) => self.named.is(&["repair"]),
             Some(_) => self.named.is(&REPORTS) && mark::is_on_file(&self.named.path),
         }
     }
 
-    /// Refuses a file that holds something of the user's. The command has accepted an input as a report by reading it.
+    /// Refuses a file with content that the user may need. An input needs no mark, because the command parses it as a
+    /// report anyway.
     fn ensure_replaceable(&self) -> Result<(), String> {
         let Named { option, path, .. } = &self.named;
         let is_empty = size(path).unwrap_or_default() == 0;

@@ -1,4 +1,4 @@
-//! Replaces a file in one step, so that a kill, a full disk or another run takes nothing from it.
+//! Replaces a file atomically, so that a kill, a full disk or a concurrent run cannot leave it truncated.
 
 use std::fs::{self, File, Permissions};
 use std::io::{self, ErrorKind, Write as _};
@@ -77,7 +77,7 @@ pub fn discard(path: &Path) -> io::Result<()> {
     }
 }
 
-/// A rename alone would also replace a write-protected file.
+/// The file's metadata, or `None` if it does not exist. Fails for a write-protected file, which a rename would replace.
 fn metadata_if_writable(path: &Path) -> io::Result<Option<fs::Metadata>> {
     match File::options().append(true).open(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),

@@ -1,8 +1,8 @@
 //! Keeps the secrets of the command line out of everything that Lookback writes.
 //!
-//! Any part of a start command may be a secret, so no text of a run holds such a command. A printed command has a
-//! variable in its place, such as `"$START_CMD"`, and only the terminal shows what that stands for. The [`values`] of
-//! the command are hidden where a service repeats them.
+//! Take `--start-cmd 'emulator --token s3cr3t-42'`. Any part of such a command may be a secret, so no report or
+//! recording contains it. A suggested command line has `"$START_CMD"` in its place, which only the terminal shows
+//! expanded. If the service itself prints `s3cr3t-42`, that becomes `***`; see [`values`].
 //!
 //! The other secrets are the password and the query of a URL, and `--secret-key`. Text has `***` in their place, and a
 //! printed command a variable, also on the terminal.
@@ -41,8 +41,8 @@ pub fn hide_secrets(text: &str) -> Cow<'_, str> {
     hide(text, &OF_THIS_RUN.masks)
 }
 
-/// Like [`hide_secrets`], for what a started service has printed. Nothing is judged by that, so every doubtful value is
-/// hidden too, unless it is one of the `known_words`.
+/// Like [`hide_secrets`], for the log of a started service. No verdict depends on the log, so values that merely might
+/// be secrets are hidden too, unless they are among the `known_words`.
 pub fn hide_secrets_in_log<'t>(text: &'t str, known_words: &[&str]) -> Cow<'t, str> {
     let masks = OF_THIS_RUN.masks_of_log.iter();
     hide(text, masks.filter(|it| !known_words.contains(&it.0.as_str())))
@@ -100,7 +100,7 @@ struct Secrets {
 
 /// The passwords of the URLs in a text, each after its `://user:`.
 fn passwords(text: &str) -> Vec<(&str, &str)> {
-    // A password may have a `/` by mistake, but a port is none.
+    // Accept an unescaped `/` in a password, but do not take the `80/a` of `://host:80/a@b` for a password.
     static URL: LazyLock<Option<Regex>> =
         LazyLock::new(|| Regex::new(r"(://[^\s:/\[]*:)([^\s/]+|\d*[^\s\d/{]\S*)@").ok());
     let found = URL.iter().flat_map(|it| it.captures_iter(text));
@@ -115,7 +115,7 @@ fn query(text: &str) -> Option<&str> {
     Some(query).filter(|it| is_url && !it.is_empty())
 }
 
-/// Each value of a command line, after the option before it, if there is one.
+/// Pairs each word with the word before it, which may be its option. `--name=value` is split into such a pair.
 fn options(words: &[String]) -> impl Iterator<Item = (&str, &str)> {
     let earlier = std::iter::once("").chain(words.iter().map(String::as_str));
     earlier.zip(words).map(|(earlier, word)| {
@@ -164,7 +164,7 @@ impl Secrets {
         for query in others.iter().copied().filter_map(query) {
             secrets.add_of_url("URL_QUERY", ("?", query, ""), environment);
         }
-        // Reports need the other options, such as the name of a target.
+        // A value that also occurs in another option, such as the name of a target, has to stay readable in reports.
         values.remove_those_in(&others);
         for value in values.unlike_words() {
             secrets.masks.extend(masks_of(value, MASK));
@@ -184,7 +184,8 @@ impl Secrets {
             let mut earlier = self.commands.iter();
             earlier.any(|it| it.placeholder == placeholder(name))
         };
-        // The log of a CI job does not show the variables that its shell has put into the command.
+        // Where the user's shell has expanded a variable into the command, show the variable again, to keep its value
+        // out of CI logs.
         let mut values = Values::default();
         values.add_command(text, &Environment::new());
         let exported = values.possible_secrets().filter_map(|value| {
@@ -217,7 +218,7 @@ impl Secrets {
         (before, value, after): (&str, &str, &'static str),
         environment: &Environment,
     ) {
-        // A command must not be handed a different secret.
+        // Avoid a variable that already stands for another value, or a pasted command would get the wrong secret.
         let is_taken = |name: &str| {
             let chosen = self.of_urls.iter().map(|it| (&it.variable, &it.value));
             chosen.chain(environment).any(|it| it.0 == name && it.1 != value)
@@ -254,7 +255,7 @@ impl Secrets {
     fn for_terminal(&self, text: &str) -> String {
         let text = hide(text, &self.masks);
         let lines = text.split_inclusive('\n').map(|line| {
-            // GitHub stores an annotation, as a file would.
+            // A line that begins with `::` is an annotation, which GitHub stores, so its placeholders are not expanded.
             let commands = self.commands.iter().filter(|_| !line.starts_with("::"));
             commands.fold(line.to_owned(), |line, it| line.replace(&it.placeholder, &it.shown))
         });
@@ -293,7 +294,7 @@ fn quote(text: &str, secrets: &[Secret]) -> String {
     )
 }
 
-/// A secret as plain text, JSON, HTML and XML have it, each with its replacement.
+/// The spellings of a secret in JSON, XML, HTML and plain text, each with its replacement.
 fn masks_of(secret: &str, masked: &str) -> impl Iterator<Item = (String, String)> + use<> {
     let html = |text: &str| maud::html! { (text) }.into_string();
     let forms = |text: &str| {

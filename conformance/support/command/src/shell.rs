@@ -16,7 +16,7 @@ pub(crate) fn quote_plain(text: &str) -> String {
 
 pub const IS_OPTIMISED: bool = option_env!("LOOKBACK_UNOPTIMISED").is_none();
 
-/// Says in one line what a command suffers from a build without optimisation, if this is one.
+/// If this build is not optimised, prints a note with the `consequence` for the current command.
 pub fn note_if_unoptimised(consequence: &str) {
     if !IS_OPTIMISED {
         crate::print_diagnostic(&format!(

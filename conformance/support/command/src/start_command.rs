@@ -7,8 +7,8 @@ const PREPARATIONS: [&str; 5] = ["cd", "export", "set", ".", "source"];
 /// The programs that run the next word.
 const WRAPPERS: [&str; 4] = ["env", "exec", "nohup", "setsid"];
 
-/// The program that a command runs, with its folder. Only a word in the place of a program is taken, so this is never a
-/// value.
+/// The program that a command runs, with its folder: `bin/emu` for `cd /srv && KEY=x exec bin/emu --port 1`. Reports
+/// show this name, so it is never taken from an argument, which could be a secret.
 pub fn program_of(command: &str) -> String {
     let words = words(command);
     let last_part = words.rsplit(|it| it == "&&").next().unwrap_or_default();
@@ -38,7 +38,7 @@ pub(crate) fn words(command: &str) -> Vec<String> {
         match (closers.last().copied(), character) {
             (Some(closer), _) if closer == character => drop(closers.pop()),
             (Some('\''), _) => word.push(character),
-            // Before a letter, it separates the folders of Windows.
+            // A backslash before a letter or digit is kept, because it separates folders on Windows.
             (_, '\\') => match characters.next_if(|it| !it.is_alphanumeric()) {
                 Some('\n') => {}
                 escaped => word.push(escaped.unwrap_or(character)),

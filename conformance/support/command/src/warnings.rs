@@ -1,4 +1,4 @@
-//! The warnings of a run, which every form of its report shows.
+//! Collects the warnings of a run, and inserts them into its JSON, JUnit and HTML reports.
 
 use std::borrow::Cow;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -12,7 +12,7 @@ use crate::{hide_secrets, print_diagnostic, sanitised};
 const LISTED_MAX: usize = 100;
 const MORE: &str = "there are further warnings, which only the log of the run has";
 
-/// `None` outside a run, so that the users of a library share nothing.
+/// `None` until [`collect`] is called, so that programs which use this crate as a library accumulate no global state.
 static OF_THIS_RUN: Mutex<Option<Vec<String>>> = Mutex::new(None);
 
 /// What this module needs of a JSON report.

@@ -11,9 +11,9 @@ use crate::ProcessGroup;
 /// The child and its descendants inherit this variable. On Linux it shows those that have left the process group.
 const VARIABLE: &str = "LOOKBACK_CHILD";
 
-/// Gets the mark as its argument, and the group on its input, which closes when this process dies. A process may fork
-/// while the others are killed, and shows no environment while it starts a program, so the killing is repeated after a
-/// pause.
+/// The watchdog's script. Its argument is the *mark*, the `NAME=VALUE` entry of [`VARIABLE`]. It reads the child's
+/// process group from its input, and then waits for that input to close, which happens when this process dies. It kills
+/// three times, because a process may fork meanwhile, and shows no environment during an `exec`.
 const SCRIPT: &str = r#"read -r group; read -r _
 kill -s TERM -- "-$group" && sleep 2
 for _ in 1 2 3; do

@@ -1,4 +1,4 @@
-//! Finds the contract that a history is checked against.
+//! Finds the *contract*, the set of consistency guarantees that a recorded history is checked against.
 
 use std::path::Path;
 

@@ -1,8 +1,11 @@
-//! Tells the violations of a history as failure reports, for a reader who knows DynamoDB and nothing of the checker.
+//! Turns the checker's violations into failure reports, for a reader who knows DynamoDB and nothing of the checker.
 //!
-//! The checker's *witness* has the few facts that contradict each other. A failure report shows them as the [`calls`]
-//! that they come from. Where one read has a wrong item, it adds that item's last write, and [`wrong_read`] says what
-//! was expected. A backup, restore or export is called a [`copy`] here.
+//! For example, "a backup lacks an item" comes with the PutItem, the CreateBackup, the expected item and the broken
+//! rule.
+//!
+//! The input is the violation's *witness*: the few facts of the recorded history that contradict each other. A failure
+//! report shows the [`calls`] that those facts come from. Where one read has a wrong item, it adds that item's last
+//! write, and [`wrong_read`] says what was expected. A backup, restore or export is called a [`copy`] here.
 
 mod calls;
 mod copy;
@@ -25,7 +28,7 @@ const FAIL: &str = "FAIL  ";
 const RULE_OF_TOKENS: &str =
     "A transaction that is repeated with its ClientRequestToken within ten minutes has no further effect. (ITEM-019)";
 
-/// A history with its verdict, ready to be told.
+/// Builds the failure reports for the verdict on one history.
 pub struct Teller<'a> {
     calls: Calls<'a>,
     verdict: &'a Verdict,
@@ -59,14 +62,14 @@ impl<'a> Teller<'a> {
     pub fn failure_reports(&self) -> Vec<FailureReport> {
         let mut failure_reports: Vec<FailureReport> = Vec::new();
         for violation in &self.verdict.violations {
-            // Only the first witness is sure to be minimal, and a longer one says no more than that the calls have no
-            // order.
+            // Skip later violations that say only "these calls have no valid order". Their witnesses may be long,
+            // because only the first witness is sure to be minimal.
             let read = violation.witness.wrong_read.as_ref();
             if !failure_reports.is_empty() && read.is_some_and(|it| it.anomaly == Anomaly::Unordered) {
                 continue;
             }
             let failure_report = self.failure_report(violation);
-            if failure_reports.iter().all(|told| told.title != failure_report.title) {
+            if failure_reports.iter().all(|earlier| earlier.title != failure_report.title) {
                 failure_reports.push(failure_report);
             }
         }
@@ -159,7 +162,7 @@ fn contradiction(violation: &Violation, copies: &Copies<'_>, scene: &mut Scene<'
             _ => {}
         }
     }
-    // These come last, so that a call of the witness keeps the words of its fact.
+    // Add these calls last, so that a call which is also in the witness keeps the description from its fact.
     for fact in &witness.facts {
         if let Source::Call(id) = fact.source {
             scene.add_history_of_backup(id);
@@ -168,7 +171,7 @@ fn contradiction(violation: &Violation, copies: &Copies<'_>, scene: &mut Scene<'
     failure_report
 }
 
-/// What had to come instead of a contradiction.
+/// The text of the report's `expected` line.
 fn expected(violation: &Violation) -> &str {
     match violation.rule {
         _ if !violation.witness.expected.is_empty() => &violation.witness.expected,

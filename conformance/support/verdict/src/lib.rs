@@ -1,5 +1,7 @@
-//! The checker at the edge, for `history`, `soak` and `simulate`: reads histories and contracts, and prints verdicts
-//! and their failure reports.
+//! File input and terminal output for the checker, shared by `history`, `soak` and `simulate`.
+//!
+//! The checker does no I/O. It judges a *history* (the recorded calls, responses and backup contents of a run) against
+//! a *contract* (the guarantees that the service claims). This crate reads both, and prints the resulting verdict.
 
 mod contract;
 pub mod failure_report;

@@ -1,7 +1,8 @@
-//! Decides whether a clock shows more time than has passed and than the run has added.
+//! Detects that someone else has moved a service's clock.
 //!
-//! A clock may run or stand still, and several requests may be under way. So only an upper bound is known, which each
-//! reading tightens.
+//! For example, the clock showed 1000 s. Since then 2 real seconds have passed, and this run has advanced it by 60 s.
+//! It can show at most 1062 s, so a reading of 4600 s proves a foreign move. A clock may run or stand still, and
+//! several requests may be in flight, so only this upper bound is known. Each reading tightens it.
 
 use std::time::{Instant, SystemTime};
 
@@ -21,7 +22,7 @@ pub(super) struct Bound {
     answered_s: f64,
 }
 
-/// What had surely passed when a request was sent.
+/// A request to the clock: the real time plus the confirmed moves when it was sent, and the move that it asks for.
 #[derive(Clone, Copy)]
 pub(super) struct Sent {
     passed_s: f64,
@@ -39,7 +40,8 @@ impl Bound {
         }
     }
 
-    /// Only the wall clock goes on while the machine sleeps, and only the other while it is set back.
+    /// The real seconds since the start, by whichever clock shows more: the monotonic clock stops while the machine
+    /// sleeps, and the wall clock may be set back.
     fn real_s(&self) -> f64 {
         let wall = self.started.1.elapsed().unwrap_or_default();
         wall.max(self.started.0.elapsed()).as_secs_f64()
@@ -59,8 +61,8 @@ impl Bound {
         Sent { passed_s: self.real_s() + self.answered_s, move_s }
     }
 
-    /// Takes the time that a request has returned. Returns by how many seconds someone else has moved the clock, if it
-    /// is over `allowed_s`.
+    /// Records the time that a request has returned. Returns by how many seconds someone else has moved the clock, if
+    /// that is more than `allowed_s`.
     pub fn read(&mut self, sent: Sent, now_s: f64, allowed_s: f64) -> Option<f64> {
         self.answered_s += sent.move_s;
         let excess_s = self.max_s().map_or(0.0, |max_s| now_s - max_s);

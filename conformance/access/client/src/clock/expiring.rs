@@ -1,10 +1,10 @@
-//! Finds what a move of the clock could take from the other users of a service.
+//! Finds other users' data on a shared service that could expire if Lookback advanced the service's clock.
 //!
-//! | they have | it expires |
+//! | resource | when it may lose data |
 //! |---|---|
 //! | a table with a time to live | at any time |
 //! | a table with point-in-time recovery | when its earliest restorable time leaves the recovery period |
-//! | a backup or a recovery point with an expiry time | then |
+//! | a backup or a recovery point with an expiry time | at that time |
 
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -52,7 +52,7 @@ impl Search<'_> {
     /// The tables and backups that may expire.
     ///
     /// # Errors
-    /// The service has some, or may have, and does not show them.
+    /// A listing or a description fails, so there may be resources that the search cannot see.
     pub async fn of_dynamodb(&self) -> Result<Vec<Expiring>, ListError> {
         let mut found = Vec::new();
         let tables = self.list(Listing::TABLES, json!({})).await?;

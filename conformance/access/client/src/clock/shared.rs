@@ -1,11 +1,12 @@
 //! Guards the clock of a service that Lookback has not started, and that others may use too.
 //!
-//! - The clock is moved only if nothing of theirs could [expire](super::expiring). That is checked before the first
-//!   move, and again before each further hour.
-//! - Each response is followed by a look at the clock, so nothing is judged after someone else has moved it.
+//! - Advancing the clock by 35 days would expire other users' SYSTEM backups. So the clock is moved only if a *search*
+//!   finds nothing of theirs that could [expire](super::expiring). The service is searched before the first move, and
+//!   again whenever the moves add up to an hour.
+//! - A move by someone else would make correct responses look wrong. So the clock is checked after each response.
 //!
-//! If either fails during a run, the clock is *stopped*: every request fails, except those of a
-//! [clean-up](cleaning_up).
+//! If either check fails during a run, the clock is marked as *stopped*: every request fails from then on, except those
+//! of a [clean-up](cleaning_up).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
@@ -22,7 +23,7 @@ use crate::{RawAnswer, Request, Target as _, Unreachable};
 
 /// How far the clock is moved until the service is searched again, in seconds.
 const SEARCH_INTERVAL_S: f64 = 3_600.0;
-/// The part of a long move that comes before the search, in seconds. The run may have used up the rate of a listing.
+/// The part of a long move that comes before the search, in seconds. It lets the rate limits of the listings recover.
 const BEFORE_SEARCH_S: f64 = 10.0;
 /// How far a command that only waits may need to move the clock, in seconds.
 const WAITS_S_MAX: f64 = 4.0 * 3_600.0;
@@ -35,9 +36,9 @@ static CLOCKS: Mutex<BTreeMap<String, Weak<SharedClock>>> = Mutex::new(BTreeMap:
 /// What a command does with the clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ClockUse {
-    /// It lets weeks pass, so it needs a service in which nothing of others could ever expire.
+    /// The command lets weeks pass, so the service must hold nothing of other users that could ever expire.
     Test,
-    /// It only skips its waits, and really waits if something of others could expire within hours.
+    /// The command only skips its waits. It waits in real time if other users' data could expire within hours.
     Wait,
     /// Like [`Self::Wait`], and it also sends requests at which the clock may jump by itself.
     Measure,
@@ -47,12 +48,12 @@ pub enum ClockUse {
 #[derive(Clone, Copy, Debug)]
 pub struct ClockRules {
     pub usage: ClockUse,
-    /// Whether a run has created the table of this name, and no longer needs it after its end.
+    /// Whether the table of this name belongs to one of Lookback's runs, and is not needed after that run.
     pub is_of_a_run: fn(&str) -> bool,
 }
 
 pub(crate) struct SharedClock {
-    /// The service, for searches. It has no clock, so a search moves nothing.
+    /// A connection for searches. It has no access to the clock, so a search cannot move it.
     service: Endpoint,
     rules: ClockRules,
     state: Mutex<State>,
@@ -64,7 +65,7 @@ struct State {
     moved_since_search_s: f64,
     /// What the last search has found to expire first.
     first_expiring: Option<Expiring>,
-    /// The tables that the run has created under other names than its own.
+    /// The tables that this run has created, and whose names `is_of_a_run` does not recognise.
     created: BTreeSet<String>,
     is_cleaning_up: bool,
 }
@@ -73,7 +74,8 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Runs a clean-up in the service at `url`. It judges nothing, and so goes on after the clock was stopped.
+/// Runs a clean-up in the service at `url`. A clean-up tests nothing, so its requests pass even if the clock is
+/// stopped.
 pub async fn cleaning_up<T>(url: Option<&str>, work: impl Future<Output = T>) -> T {
     let clock = of_service(url);
     let set = |is_on| clock.iter().for_each(|it| lock(&it.state).is_cleaning_up = is_on);
@@ -164,7 +166,7 @@ impl SharedClock {
         format!("moving the clock of {} could expire {what}; {remedy}", self.url())
     }
 
-    /// What forbids a move to this time.
+    /// Describes the foreign resource that forbids moving the clock to `to_s`, if there is one.
     fn at_risk(&self, to_s: f64) -> Option<String> {
         let needs_all_time = self.rules.usage == ClockUse::Test && !self.is_cleaning_up();
         let first = lock(&self.state).first_expiring.clone();
@@ -248,7 +250,7 @@ impl SharedClock {
         if is_search_due {
             self.move_unless_at_risk(clock, BEFORE_SEARCH_S).await?;
             left_s -= BEFORE_SEARCH_S;
-            // A service that breaks during the run is for the run to judge, and the last search still holds.
+            // If the search fails, the previous result still holds. Reporting a broken service is left to the tests.
             let _ = Box::pin(self.search()).await;
         }
         self.move_unless_at_risk(clock, left_s).await
@@ -281,7 +283,7 @@ impl SharedClock {
         if let Some(table) = created_table(request, answer).filter(|it| !(self.rules.is_of_a_run)(it)) {
             lock(&self.state).created.insert(table);
         }
-        // A Date header that follows the clock saves the request.
+        // If the Date header shows the expected time, no extra request to the clock is needed.
         let date = answer.headers.iter().find(|it| it.0 == "date");
         let date = date.and_then(|it| jiff::fmt::rfc2822::DateTimeParser::new().parse_timestamp(&it.1).ok());
         let is_confirmed = date.is_some_and(|it| lock(&self.state).bound.allows_date(it.as_second() as f64));

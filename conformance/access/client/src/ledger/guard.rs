@@ -1,4 +1,8 @@
-//! Keeps a ledger below a command, where every request passes it.
+//! The *guard*: a wrapper around a service that keeps a run from changing anything that the run has not created.
+//!
+//! For example, a test case sends DeleteTable for `orders`, and expects ResourceNotFoundException. The run does not own
+//! that name, so the guard first calls DescribeTable. If the user really has such a table, it is *foreign*, and the
+//! request is not sent. The guard also records what the run creates in its [`Ledger`].
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -16,7 +20,7 @@ use crate::s3::S3Error;
 use crate::wrapper::{S3Action, S3Reply, S3Request};
 use crate::{Answer, Caller, RawAnswer, Request, Target, Unreachable, retry};
 
-/// Keeps the listing short that only asks whether a bucket exists.
+/// A key prefix that matches nothing, for a listing that only tests whether a bucket exists.
 const UNUSED_KEY_PREFIX: &str = "lookback-guard/";
 
 /// A target that enters what it creates into a [`Ledger`], and sends no request that could change or delete something
@@ -43,8 +47,8 @@ impl GuardedTarget {
         self.in_flight.wait_until_idle(limit).await;
     }
 
-    /// Fails if the request is not understood, or would harm an existing resource that is not the run's. One that does
-    /// not exist cannot be harmed, and cases ask for such on purpose.
+    /// Fails if the request is not understood, or would harm an existing resource that is not the run's. Requests for
+    /// missing resources pass, because test cases send those on purpose.
     async fn check(&self, request: &Request) -> Result<(), Unreachable> {
         let (operation, caller) = (&request.operation, request.caller);
         let reached = reach::of(request).map_err(|why| {
@@ -88,7 +92,7 @@ impl GuardedTarget {
             return Ok(false);
         }
         let describe = |name: &str| Request { caller, ..Request::of("DescribeTable", &json!({ "TableName": name })) };
-        // Cases send illegal names on purpose. Only an emulator that shows such a table has one.
+        // Test cases send illegal names on purpose. Such a table exists only if the emulator describes it successfully.
         if !is_legal_name(name) {
             let answer = self.inner.call(&describe(name)).await;
             return Ok(answer.is_ok_and(|it| it.status == 200));
@@ -235,8 +239,8 @@ impl crate::wrapper::Wrapper for GuardedTarget {
             if !request.is_read() && !self.owns_files(request.bucket, request.key) {
                 return Err(refusal("the request", &bucket).into());
             }
-            // S3 also accepts the creation of a bucket that the account already has, so only the prefix shows whose it
-            // is.
+            // S3 also accepts the creation of a bucket that the account already has, so only the name's prefix, and not
+            // a successful response, proves that the bucket is the run's.
             let creates = matches!(request.action, S3Action::Create);
             let removes = matches!(request.action, S3Action::Remove);
             if creates {

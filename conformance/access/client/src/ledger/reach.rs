@@ -1,8 +1,9 @@
-//! Reads from a request what it may change, on any service that could receive it.
+//! Lists the tables, backups and buckets that a request could change, so that the guard
+//! ([`GuardedTarget`](super::GuardedTarget)) can block requests that would harm the user's data.
 //!
-//! Parsers differ: one takes the first of two members with the same name and another the last, and some ignore the case
-//! of a name. So every reading counts. A request whose readings cannot be listed is an error, and the guard does not
-//! send it.
+//! Test cases send malformed requests on purpose, and services parse those differently. Given
+//! `{"TableName": "a", "tablename": "b"}`, one service deletes `a` and another `b`. So every possible interpretation
+//! counts. If the interpretations cannot be listed, that is an error, and the guard does not send the request.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -63,7 +64,7 @@ pub fn of(request: &Request) -> Result<Vec<Reached>, String> {
     }
     let body = serde_json::from_slice::<&RawValue>(&request.body);
     let body = body.map_err(|error| format!("its body is not JSON ({error})"));
-    // Cases and programs damage requests to see the error. Any word of such a request may be taken for its table.
+    // Tests send malformed bodies to see the error. A service might take any word of such a body for the table's name.
     let tables_or_words = |names: Result<Vec<String>, String>| match names {
         Ok(names) => Ok(names.into_iter().map(Reached::Table).collect()),
         Err(why) => Ok(vec![Reached::AnyTable(words(&request.body).ok_or(why)?)]),
@@ -128,7 +129,7 @@ fn of_aws_backup(operation: &str, body: &[u8]) -> Result<Vec<Reached>, String> {
     }
 }
 
-/// Beside DynamoDB, an emulator serves S3 and its own controls, which it tells apart by host and path.
+/// Rejects a possible write to another host or path, where an emulator may serve S3 or its own administration API.
 fn check_address(request: &Request) -> Result<(), String> {
     let (method, path) = (request.method.as_deref().unwrap_or("POST"), request.path.as_deref().unwrap_or("/"));
     let mut headers = request.headers.iter();
@@ -148,8 +149,8 @@ fn batch_tables(body: &RawValue) -> Result<Vec<String>, String> {
     Ok(tables)
 }
 
-/// Every run of the letters of table names in a body, with and without its `\u` escapes resolved. `None` unless it is
-/// text.
+/// Every substring of a body that could be a table's name, with and without its `\u` escapes resolved. `None` if the
+/// body is not text.
 fn words(body: &[u8]) -> Option<BTreeSet<String>> {
     let text = str::from_utf8(body).ok().filter(|it| !it.contains('\0'))?;
     let mut pieces = text.split("\\u");

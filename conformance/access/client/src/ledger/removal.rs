@@ -1,4 +1,5 @@
-//! Deletes what a ledger holds. Outside the steps of cases and loads, no other code sends a deletion.
+//! The clean-up: deletes the resources in a run's [`Ledger`]. Apart from the tests and workloads themselves, no other
+//! code sends a deletion.
 
 use std::collections::BTreeSet;
 
@@ -19,7 +20,7 @@ const PARALLEL_OBJECT_DELETIONS: usize = 16;
 pub enum Outcome {
     /// The service has accepted the deletion, or does not have the resource.
     Deleted,
-    /// Later it will work: the resource is being created or used, or a limit is reached.
+    /// A later attempt may work: the resource is being created or used, or a limit is reached.
     Busy(String),
     /// The service rejects the deletion.
     Refused(String),
@@ -114,7 +115,7 @@ impl Ledger {
                     }
                     Outcome::Refused(why) => cleanup.left.push((resource, why)),
                     Outcome::Failing(why) => {
-                        // An emulator may fail on each of many broken tables, so the patience is spent only once.
+                        // An emulator may fail on each of many broken tables, so only the first gets the long retries.
                         backoff = backoff.with_patience(std::time::Duration::ZERO);
                         cleanup.left.push((resource, why));
                     }
@@ -178,8 +179,8 @@ impl Ledger {
         let listed = Listing::BACKUPS.read(target, caller, body, backoff).await?;
         let own_backup = |backup: &Value| {
             let text = |member: &str| backup.get(member).and_then(Value::as_str);
-            // The service may ignore the filter. A table without the prefix may have had a namesake, whose backups
-            // survive it.
+            // The service may ignore the filter. And a table without the run's prefix may reuse the name of a deleted
+            // table of the user's, whose backups still exist.
             let is_own = text("TableName") == Some(table)
                 && text("BackupType") != Some("SYSTEM")
                 && (self.is_own_name(table) || text("BackupName").is_some_and(|name| self.is_own_name(name)));
@@ -206,7 +207,7 @@ impl Ledger {
         };
         let mut outcome = Outcome::Deleted;
         for backup in backups {
-            // Those with a known ARN have their own turn.
+            // A backup that is already in the ledger is deleted as a resource of its own.
             if let Resource::Backup(_, arn) = &backup
                 && !self.remaining.contains(&backup)
             {

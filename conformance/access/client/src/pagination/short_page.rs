@@ -1,5 +1,7 @@
-//! Fills up a short page of a listing, a Query or a Scan. A service may end a page at any entry, so no verdict may
-//! depend on where it did. Callers do the I/O.
+//! Completes a short page of a listing, a Query or a Scan by requesting the rest. Callers do the I/O.
+//!
+//! For example, a Scan with `Limit` 10 may return 4 items and a cursor. That is allowed, so a test must not fail for
+//! it. [`ShortPage`] asks for 6 more items, and merges the responses into the one full page that the test expects.
 
 use serde_json::{Map, Value, json};
 

@@ -38,12 +38,12 @@ const PAUSE_UNIT: Duration = Duration::from_millis(2);
 #[derive(Clone, Debug, Default)]
 pub(super) struct Retrying {
     transport: Arc<Transport>,
-    /// Whether an outage is waited out, as it is once the endpoint has responded. `None` if it never is.
+    /// Whether requests wait out an outage, which they do once the endpoint has responded. `None` if they never do.
     is_patient: Option<Arc<AtomicBool>>,
 }
 
 impl Retrying {
-    /// For long reads.
+    /// A connector that waits out outages once the endpoint has responded, so that a long read is not lost.
     pub fn patient_after_an_answer() -> Self {
         Self { is_patient: Some(Arc::default()), ..Self::default() }
     }

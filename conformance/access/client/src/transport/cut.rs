@@ -1,5 +1,5 @@
-//! Sends a request, or half of it, and closes the connection. An HTTP client does not say how much it has written when
-//! it is dropped.
+//! Simulates a client that disconnects: sends a request, or half of its body, and closes the connection. The bytes are
+//! written by hand, because an HTTP client that is dropped does not say how much it has sent.
 
 use bytes::Bytes;
 use hyper::Request;

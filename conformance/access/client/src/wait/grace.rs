@@ -1,9 +1,9 @@
-//! Decides how much real time a response gets to change, if nothing says that the service is at work. That time is its
-//! *grace*.
+//! Decides how much real time a wrong response gets to become right, if no status says that the service is still
+//! working. That time is its *grace*.
 //!
-//! A service may work in threads and on real timers, which a movable clock does not hurry. But a response that is
-//! simply wrong never changes, and a run meets it again and again. So a run learns, for each [`Awaited`] thing, whether
-//! real time helps.
+//! For example, ListBackups lacks the SYSTEM backup of a table that was just deleted. A thread of the service may still
+//! add it, and advancing the clock does not hurry a thread. But if the service never lists such backups, waiting 12 s
+//! in every test wastes time. So a run learns, for each [`Awaited`] thing, whether waiting has ever helped.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -12,7 +12,7 @@ use std::time::Duration;
 /// The grace on a movable clock. The longest recorded delay that no status announces, that of a SYSTEM backup in its
 /// listing, is 10 s.
 pub const GRACE: Duration = Duration::from_secs(12);
-/// The grace of what is known not to need one. It lets a thread run that a jump of the clock has woken.
+/// The grace once waiting has proved useless. It is enough for a thread that a jump of the clock has woken.
 pub const SHORT_GRACE: Duration = Duration::from_millis(250);
 
 /// What a poll waits for.
@@ -30,7 +30,7 @@ impl Awaited {
     /// How many graces have to run out to show that real time does not help.
     fn fruitless_graces_max(&self) -> usize {
         match self {
-            // A service that lags does so after many writes, so that a grace helps long before one runs out.
+            // A service whose reads lag does so often, so waiting would have helped before the first grace ran out.
             Self::Items | Self::Counts => 1,
             Self::Response(_) => 3,
         }

@@ -19,9 +19,9 @@ const CREATE_NEW_PROCESS_GROUP: u32 = 0x200;
 #[derive(Debug)]
 pub(super) struct ProcessTree {
     job: Box<dyn ChildWrapper>,
-    /// What they all print. A read moves the position of a handle, so they write through another one.
+    /// The output of all processes, for reading. A read moves a handle's position, so they write through `writer`.
     pub output: File,
-    /// That other handle, until the exit status of the first process has been added to the output.
+    /// `None` once the exit status of the first process has been appended to the output.
     writer: Option<File>,
 }
 
@@ -70,7 +70,7 @@ impl ProcessTree {
         self.output.seek_read(text, offset)
     }
 
-    /// Kills the service. There is no grace, and so no input that would keep it open.
+    /// Kills the service. Windows has no grace period, so there is no pipe to return as on Unix.
     pub fn begin_stop(&mut self, _grace_s: u64) -> Option<ChildStdin> {
         let _ = self.job.start_kill();
         None

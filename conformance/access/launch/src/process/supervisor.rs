@@ -1,6 +1,9 @@
-//! The parent of a service. When its standard input closes, which happens however this program exits, it sends the
-//! service SIGTERM, and after 5 s SIGKILL. A line on that input stops the service too, and has other seconds, or 0 to
-//! kill it at once. The supervisor exits when the service has ended.
+//! Runs a service on Unix below a small parent program, the *supervisor*, so that the service ends even if Lookback is
+//! killed.
+//!
+//! When the supervisor's standard input closes, which happens however Lookback exits, the supervisor sends the service
+//! SIGTERM, and SIGKILL after 5 s. Writing a number to that input stops the service too, with a grace period of so many
+//! seconds; 0 kills it at once. The supervisor exits when the service has ended.
 
 use std::fs::File;
 use std::io::{self, Write as _};
@@ -15,11 +18,11 @@ use tempfile::TempPath;
 use super::LaunchSpec;
 use crate::memory_file::MemoryFile;
 
-/// `lookback-supervisor`.
+/// The executable `lookback-supervisor`.
 const PROGRAM: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/supervisor"));
-/// Its exit status if the service did not stop in time.
+/// The supervisor's exit status if the service did not stop in time.
 const KILLED_AFTER_GRACE: i32 = 3;
-/// Its exit status if a process of the service has aborted after SIGTERM.
+/// The supervisor's exit status if a process of the service has aborted after SIGTERM.
 const ABORTED: i32 = 4;
 const ROOM_BYTES_MIN: usize = 64 << 10;
 
@@ -27,7 +30,7 @@ const ROOM_BYTES_MIN: usize = 64 << 10;
 #[derive(Debug)]
 pub(super) struct ProcessTree {
     supervisor: Child,
-    /// What they all print.
+    /// The output of all processes.
     pub output: File,
     _supervisor_file: Option<Arc<TempPath>>,
 }
@@ -76,15 +79,15 @@ impl ProcessTree {
     }
 }
 
-/// The command to which that of the service is appended.
+/// The supervisor's command line, to which the service's command is appended.
 pub(super) struct Supervisor {
     pub command: Command,
-    /// The program, if it is on disk. The file goes with its last process.
+    /// The executable, if it is on disk. The file is deleted when the last `ProcessTree` that uses it is dropped.
     file: Option<Arc<TempPath>>,
 }
 
 impl Supervisor {
-    /// `arguments` are the mode, and what that takes.
+    /// `arguments` select the supervisor's mode, such as `run`, or `trace` with the path of the clock's offset file.
     pub fn new(arguments: &[&str]) -> io::Result<Self> {
         // A system may forbid programs in memory, or have no /proc.
         static IN_MEMORY: LazyLock<Option<MemoryFile>> = LazyLock::new(|| {
@@ -112,7 +115,8 @@ impl Supervisor {
 
     /// Starts the supervisor, which starts the service.
     pub fn start(mut self, spec: &LaunchSpec) -> io::Result<ProcessTree> {
-        // An image may have no temporary folder. In a full one, the service would fail at its first line.
+        // Fall back to memory: a container may have no temporary folder, and a full one would fail the service's first
+        // write.
         let output = empty_file_with_room().or_else(|error| MemoryFile::new(b"").map(|it| it.file).or(Err(error)))?;
         self.command
             .args(&spec.command)

@@ -1,4 +1,4 @@
-//! What the processes of a service use of the machine. Only Linux tells.
+//! Reads the CPU time, memory and thread states of a service's processes from Linux's `/proc`.
 
 use procfs::WithCurrentSystemInfo as _;
 use procfs::process::Stat;
@@ -32,7 +32,7 @@ impl Process {
         for stat in descendants(&supervisor).iter().filter_map(|it| it.stat().ok()) {
             ticks += stat.utime + stat.stime + of_ended(&stat);
             resident_bytes += stat.rss_bytes().get();
-            // Nobody gets the time of the children of a process that ignores their end.
+            // If a process ignores SIGCHLD, the CPU time of its ended children is lost.
             is_complete &= stat.sigignore & (1 << (Signal::CHILD.as_raw() - 1)) == 0;
         }
         (resident_bytes > 0).then(|| Usage {

@@ -1,4 +1,7 @@
-//! One running process of a started service.
+//! One running copy of a service that Lookback has started, as a [`Target`] for requests.
+//!
+//! An instance keeps its ports and its clock when its process is restarted. This file forwards requests and records
+//! what happens to them. The submodules start, stop and restart the process, detect its crashes, and move its clock.
 
 mod clock;
 mod outage;
@@ -38,7 +41,7 @@ pub struct Instance {
     recipe: Recipe,
     /// False if the service has a clock of its own, or runs on the real one.
     has_moved_clock: bool,
-    /// The clock's offset at its last proof, and the lag of the service's timestamps then.
+    /// The clock's offset when the service was last shown to follow it, and the lag of its timestamps then, in seconds.
     last_proof: Mutex<(Duration, f64)>,
     jumps: Mutex<Jumps>,
     care: Mutex<Care>,
@@ -51,16 +54,16 @@ pub struct Instance {
     unanswered_operation: Mutex<Option<String>>,
     /// After Ctrl-C: since when it has given no response.
     silent_since: Mutex<Option<tokio::time::Instant>>,
-    /// Why it is down for good: it has not come back from a restart, or was given up after Ctrl-C.
+    /// Why the instance is permanently down: a restart has failed, or it was abandoned after Ctrl-C.
     failed_start: OnceLock<String>,
     /// Held while its process is replaced.
     replacing: tokio::sync::Mutex<()>,
-    /// Whether its first process has served ListTables, as every later one then has to.
+    /// Whether the first process accepted ListTables. If so, a restart is complete only when ListTables succeeds again.
     lists_tables: bool,
-    /// Whether the current case restarts it by itself.
+    /// Whether the current test case has restart steps, which turns the automatic restarts off.
     has_own_restarts: AtomicBool,
     unproved: Mutex<UnprovedChanges>,
-    /// Shared by the calls in flight, which a restart waits for.
+    /// Each call in flight holds a read lock. An automatic restart takes the write lock, and so waits for them.
     calls: tokio::sync::RwLock<()>,
     /// The operation before which it was first restarted in the current case.
     first_restart: Mutex<Option<String>>,
@@ -154,7 +157,7 @@ impl Instance {
         self.with_process(|it| it.remarks(skipped_bytes, lines_max))
     }
 
-    /// The requests that broke since the last call of this method, in their order.
+    /// The first broken request of each operation since the last call of this method, in order.
     pub fn take_broken_requests(&self) -> Vec<BrokenRequest> {
         std::mem::take(&mut lock(&self.broken_requests))
     }

@@ -1,10 +1,14 @@
-//! Follows the calls to a service, to tell where a jump of its clock may have done what passing time would not.
+//! Watches the calls to a service, to detect when a jump of its clock may have caused a failure that real time would
+//! not.
 //!
-//! - Work in a thread takes real time. A jump while it runs can end its time-out.
-//! - A service may measure how long a token or a limit lasts by a monotonic clock, which does not jump.
+//! - *Work*, such as an export, takes real time in some thread. If the clock jumps by an hour meanwhile, the service
+//!   may time that work out.
+//! - An *interval*, such as the ten minutes of a ClientRequestToken or the window of a rate limit, may be measured by a
+//!   monotonic clock, which does not jump. The token then seems to last too long.
 //!
-//! While the service reports work as CREATING, UPDATING or `IN_PROGRESS`, the clock therefore runs at most 20 times as
-//! fast as real time, for the first real second. It does not jump at all while such a service keeps a processor busy.
+//! Both are recorded as [`Doubts`], so that a failed test can be rerun with precautions. To make that rare, the clock
+//! runs at most 20 times as fast as real time during the first real second of work that is CREATING, UPDATING or
+//! `IN_PROGRESS`. A jump is also delayed while such a service keeps a processor busy.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -14,9 +18,9 @@ use serde_json::{Value, json};
 
 /// While work is new, the clock runs at most this many times as fast as real time.
 const SPEED_MAX: u32 = 20;
-/// How long work is new. A status that only time ends costs this much real time at most.
+/// For how much real time work counts as new. This bounds the cost of a status that only ends when the clock advances.
 const NEW_WORK: Duration = Duration::from_secs(1);
-/// No time-out is expected to be shorter.
+/// A jump up to this length is ignored, because no time-out is expected to be shorter.
 const HARMLESS_JUMP: Duration = Duration::from_secs(3);
 const RUNNING_STATUSES: [&str; 3] = ["CREATING", "UPDATING", "IN_PROGRESS"];
 /// How many tokens, and how many pieces of work, are remembered.
@@ -36,7 +40,7 @@ const KINDS: [(&str, &str, &str, [&str; 2]); 4] = [
 pub struct Doubts {
     /// The clock has jumped while the service said that it was working.
     pub has_jumped_over_work: bool,
-    /// A token or a limit was to run out during a jump.
+    /// A token was reused, or a request was rate-limited, after a jump that may have been meant to outlast it.
     pub has_jumped_over_interval: bool,
 }
 
@@ -102,7 +106,7 @@ impl Jumps {
         self.doubts.has_jumped_over_interval |= is_limited && self.jumped > HARMLESS_JUMP;
     }
 
-    /// The real time that has to pass before the clock advances by `time`.
+    /// How much of a wait of `time` has to pass in real time, for the sake of new work.
     pub fn real_time_before(&self, time: Duration) -> Duration {
         let left = self.running.values().map(|it| NEW_WORK.saturating_sub(it.began.elapsed()));
         left.max().unwrap_or_default().min(time / SPEED_MAX)

@@ -1,9 +1,10 @@
-//! Proves by its timestamps that a service follows the clock that Lookback moves for it, and by its tables that it has
-//! them to itself.
+//! Two experiments on a started service: does it follow the clock that Lookback moves, and do two instances of it have
+//! separate tables?
 //!
-//! The clock advances by an hour, and a new table's `CreationDateTime` has to follow, or failing that a backup's
-//! creation time or the `Date` header. The proof is repeated after each case that moved the clock by a minute or more,
-//! and at the end of `soak` and `explore`. If it fails then, that case or run is not judged.
+//! The first is the *proof* of the clock. It creates a table, advances the clock by an hour, and creates another table,
+//! whose `CreationDateTime` has to be an hour later. Without that member, a backup's creation time or the `Date` header
+//! serves instead. The proof is repeated after each case that moved the clock by a minute or more, and at the end of
+//! `soak` and `explore`. If it fails then, that case or run gets no verdict.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -31,13 +32,14 @@ const DATE_CACHED_MAX: Duration = Duration::from_millis(1100);
 
 /// A timestamp of the service.
 struct Stamp {
-    /// What has it, such as `CreationDateTime`.
+    /// Where the timestamp comes from, such as `CreationDateTime`.
     source: &'static str,
     time_s: f64,
     /// By how much it precedes the clock's time at the request.
     lag_s: f64,
 }
 
+/// Why a proof has failed.
 pub(super) enum Unproved {
     /// The service gives no timestamp on any clock.
     NoTimestamp(String),
@@ -84,7 +86,8 @@ impl<'a> Tables<'a> {
         answer
     }
 
-    /// Without a timestamp, it returns when the table can be backed up.
+    /// The `CreationDateTime` from DescribeTable. If that is missing, waits until the table is ACTIVE, so that the
+    /// caller can try a backup.
     async fn described_creation_s(&mut self, table: &str) -> Option<f64> {
         let mut wait = Wait::new(CREATION_MAX).with_virtual_limit(CREATION_MAX);
         loop {
@@ -134,7 +137,8 @@ impl<'a> Tables<'a> {
     }
 }
 
-/// Returns the lag of the timestamps behind the clock, which is no matter while it stays the same.
+/// Proves that the service follows the clock. Returns how many seconds its timestamps lag behind the clock, which is
+/// harmless as long as the lag stays the same.
 pub(super) async fn prove(target: &dyn Target) -> Result<f64, Unproved> {
     let mut tables = Tables::new(target);
     let before = tables.stamp("before").await.map_err(|why| Unproved::NoTimestamp(why.to_string()))?;
@@ -153,12 +157,12 @@ pub(super) async fn prove(target: &dyn Target) -> Result<f64, Unproved> {
     Ok(after.lag_s)
 }
 
-/// Like [`prove`], for a clock that was advanced since its lag was `lag_s`. A service that does not answer proves
-/// nothing either way; that is a matter of its health.
+/// Checks that the lag has not grown from `lag_s` while the clock was `advanced`, and returns the new lag. A service
+/// that does not respond passes, because outages are reported elsewhere.
 pub(super) async fn prove_again(target: &dyn Target, lag_s: f64, advanced: Duration) -> Result<f64, String> {
     let mut tables = Tables::new(target);
     match tables.stamp("again").await {
-        // A clock that has stopped following misses a whole advance, and less is left to rounding and time zones.
+        // A service that has stopped following misses a whole advance. Less than half may be rounding or a time zone.
         Ok(stamp) if stamp.lag_s - lag_s > advanced.as_secs_f64() / 2.0 => {
             Err(format!("{} is {:.0} s behind", stamp.source, stamp.lag_s))
         }
@@ -171,7 +175,8 @@ pub(super) async fn prove_again(target: &dyn Target, lag_s: f64, advanced: Durat
     }
 }
 
-/// For a service whose clock no table has proved: what is wrong if it [cannot create one](crate::no_tables).
+/// Describes the problem if the service [cannot create a table](crate::no_tables). [`prove`] would have shown that, so
+/// this is for services that have passed no proof.
 pub(super) async fn why_no_table(target: &dyn Target) -> Option<String> {
     let mut tables = Tables::new(target);
     let problem = crate::no_tables::probe(target, &tables.prefix, &mut tables.ledger).await;
@@ -231,7 +236,7 @@ pub(super) async fn second_instance(launcher: &Launcher, first: &Instance) -> Re
     Err(NoSecond { why: why.to_owned(), may_have_harmed_first: true })
 }
 
-/// Stops both before either starts again. Returns whether they are back; if not, a later restart shows that defect.
+/// Stops both instances before either starts again. Returns whether both have come back.
 async fn restart_together(instances: [&Instance; 2]) -> bool {
     futures::future::join_all(instances.map(|it| it.stop_by(Shutdown::Clean))).await;
     let started = futures::future::join_all(instances.map(|it| it.start_again(None))).await;

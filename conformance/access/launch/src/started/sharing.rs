@@ -1,5 +1,5 @@
-//! Finds out whether instances of a service can run side by side. One that keeps `./emulator.db` shares it with every
-//! other.
+//! Finds out whether instances of a service can run side by side. For example, instances that all store their data in
+//! `./emulator.db` cannot, and the test cases then have to share a single instance.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -45,7 +45,7 @@ impl Launcher {
     }
 }
 
-/// A file that both instances update, and have not inherited from this process. Only Linux tells.
+/// A file that both instances update, and have not inherited from this process. Always `None` outside Linux.
 fn shared_file(first: &Instance, second: &Instance) -> Option<PathBuf> {
     let [first, second] = [first, second].map(|instance| {
         let processes = instance.process_id().map(family).unwrap_or_default();

@@ -1,4 +1,5 @@
-//! The mark by which a run knows the report of an earlier one from a file of the user's.
+//! Adds and recognises the *mark* that identifies a file as one of Lookback's reports. A run may replace a marked file,
+//! but must not overwrite some other file that the user has named by mistake.
 //!
 //! | report | mark |
 //! |---|---|
@@ -14,8 +15,8 @@ use serde::Deserialize;
 use serde_json::Value;
 
 const GENERATOR: &str = "Lookback";
-const OF_PAGE: &str = r#"<head><meta name="generator" content="Lookback">"#;
-/// The mark of a page of release 0.10.0 or earlier is this head, and the name in its title.
+const HTML_MARK: &str = r#"<head><meta name="generator" content="Lookback">"#;
+/// Pages of release 0.10.0 and earlier have no generator tag. They begin like this, and have "Lookback" in their title.
 const BEFORE_TITLE: &str = r#"<head><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1"><meta name="color-scheme" content="light dark"><title>"#;
 
 /// The members of a JSON report that may hold its mark.
@@ -35,7 +36,7 @@ pub(super) fn is_on_file(path: &Path) -> bool {
 fn is_on(text: &str) -> bool {
     if let Some(page) = text.strip_prefix(r#"<!DOCTYPE html><html lang="en">"#) {
         let title = page.strip_prefix(BEFORE_TITLE).and_then(|it| it.split_once("</title>"));
-        return page.starts_with(OF_PAGE) || title.is_some_and(|it| it.0.contains(GENERATOR));
+        return page.starts_with(HTML_MARK) || title.is_some_and(|it| it.0.contains(GENERATOR));
     }
     if let Some((_, xml)) = text.strip_prefix("<?xml").and_then(|it| it.split_once("?>")) {
         return xml.trim_start().starts_with(r#"<testsuites name="lookback "#);
@@ -58,7 +59,7 @@ pub(super) fn add_to_json(report: &str) -> String {
 }
 
 pub(super) fn add_to_html(page: &str) -> String {
-    page.replacen("<head>", OF_PAGE, 1)
+    page.replacen("<head>", HTML_MARK, 1)
 }
 
 #[cfg(test)]

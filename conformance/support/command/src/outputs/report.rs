@@ -1,4 +1,5 @@
-//! Writes a report: with its mark and the warnings of the run, without secrets, and whole or not at all.
+//! Writes a report file whole or not at all. On the way, it adds the run's warnings and the [`mark`] that identifies
+//! Lookback's reports, and hides secrets.
 
 use std::io::ErrorKind;
 use std::path::Path;
@@ -15,7 +16,7 @@ pub(super) struct Latest {
     warning_count: Option<usize>,
 }
 
-/// The option that asks for a report which begins like this one.
+/// The option for this report's format, guessed from its first characters.
 fn option_of(text: &str) -> &'static str {
     match text {
         _ if text.starts_with("<?xml") => "junit",
@@ -24,13 +25,13 @@ fn option_of(text: &str) -> &'static str {
     }
 }
 
-/// Writes a report, and returns whether its file has it now. One that cannot be written stops no other: the run ends
-/// with that error.
+/// Writes a report. Returns false if the write is deferred to the end of the run, or has failed. A failure does not
+/// stop other reports: it is recorded, and the run ends with that error.
 ///
 /// # Errors
-/// The file cannot be written, and there is no run that could end with that.
+/// The file cannot be written, and `begin_run` was not called, so the error cannot be recorded.
 pub fn write_report(path: &Path, text: &str) -> Result<bool, CommandError> {
-    // Several forms may go to one device.
+    // Several formats may go to the same path, such as /dev/null.
     let of_form = Output::of(path).find(|it| it.named.is(&[option_of(text)]));
     let Some(output) = of_form.or_else(|| Output::of(path).next()) else {
         let unnamed =
@@ -74,7 +75,8 @@ fn write(output: &Output, text: &str) -> Result<(), CommandError> {
         _ => text.to_owned(),
     };
     let text = hide_secrets(&text);
-    // A CI job reads commands in its log. The escapes leave JSON its value, and the other forms have them already.
+    // A CI system would obey commands such as `::error::` in its log. Escaping them does not change a JSON value, and
+    // the other formats are already escaped.
     let text = match is_standard_output(&output.named.path) {
         true => sanitised(&text).into(),
         false => text,

@@ -1,8 +1,9 @@
-//! The values of start commands, which a service may repeat in its log or in a response.
+//! Guesses which values in a start command are secrets, because the service may repeat them in its log or its
+//! responses.
 //!
-//! No name says whether a value is a secret. Most are ordinary words, such as `backups` or `ValidationException`, and a
-//! recording without those would be judged differently. So a value is hidden in all text only if it looks like no word,
-//! and else only in the log.
+//! An option's name does not say whether its value is secret. Most values are ordinary words, such as `backups` or
+//! `ValidationException`, and masking those in a recording would change its verdict. So only a value that looks like no
+//! word, such as `s3cr3t-42`, is hidden everywhere. Other values are hidden only in the service's log.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -19,14 +20,14 @@ const SEPARATORS: [&str; 11] = ["=", " ", ": ", "', '", "\", \"", "\",\"", ", ",
 
 #[derive(Default)]
 pub(super) struct Values {
-    /// Whole values, and their parts between punctuation. The names of options, variables, programs and files are none.
+    /// Whole values, and their parts between punctuation, but not the names of options, variables, programs or files.
     all: BTreeSet<String>,
     /// The name of each variable or option, with its value.
     named: BTreeSet<(String, String)>,
 }
 
-/// Whether a value can be recognised anywhere. Emulators are given secrets such as `test`, which reports also have as
-/// words and numbers.
+/// Whether a value is unusual enough to be masked wherever it occurs. Emulators are given secrets such as `test`, which
+/// also occur in reports as ordinary words or numbers.
 pub(super) fn is_distinctive(value: &str) -> bool {
     let letters = value.chars().filter(char::is_ascii_alphabetic).count();
     match letters {
@@ -43,7 +44,7 @@ fn is_unlike_word(value: &str) -> bool {
     value.len() > 6 && is_distinctive(value) && value.contains(is_rare)
 }
 
-/// Whether it names something that reports have to name too.
+/// Whether a value is a region, a plain address or an existing path, which reports have to show.
 fn is_public(value: &str) -> bool {
     static REGION_OR_ADDRESS: LazyLock<Option<Regex>> =
         LazyLock::new(|| Regex::new(r"^([a-z]{2,4}(-[a-z]+){1,3}-\d|\w+://[\w.:{}-]+/?)$").ok());
@@ -57,7 +58,7 @@ impl Values {
             let before = option.take();
             let is_name = |name: &str| name.chars().all(|it| it.is_alphanumeric() || "-_.".contains(it));
             match word.split_once('=').filter(|it| is_name(it.0)) {
-                // Base64 ends with this sign.
+                // A trailing `=` is Base64 padding, and no assignment.
                 Some((name, value)) if !value.trim_matches('=').is_empty() => {
                     self.add(Some(name.to_owned()), value);
                 }
@@ -66,7 +67,7 @@ impl Values {
                 _ => self.add(before, &word),
             }
         }
-        // The command's own shell puts these in.
+        // The shell that runs the command will expand these variables.
         for (name, value) in environment {
             if command.contains(&format!("${name}")) || command.contains(&format!("${{{name}")) {
                 // A list of folders is no secret.

@@ -1,4 +1,7 @@
-//! Finds the calls of a history, and shows the chosen ones as the events of a failure report.
+//! Chooses and formats the calls that a failure report lists.
+//!
+//! [`Calls`] is an index of the whole recorded history. A [`Scene`] collects the few calls that explain one violation.
+//! If the violation is about one item, the [`Subject`], each call is reduced to the part that concerns that item.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,8 +16,9 @@ use super::items::Subject;
 
 const SECOND_US: f64 = 1e6;
 /// The members of a request that explain no violation.
-const UNTOLD_MEMBERS: [&str; 4] = ["S3Bucket", "S3Prefix", "ClientToken", "Limit"];
-/// The reads, whose responses show the item or its absence. The report of a SQL store has renamed them.
+const OMITTED_MEMBERS: [&str; 4] = ["S3Bucket", "S3Prefix", "ClientToken", "Limit"];
+/// The reads, whose responses show the item or its absence. The last three are their names in the history of a SQL
+/// store.
 const ITEM_READS: [&str; 8] =
     ["GetItem", "BatchGetItem", "TransactGetItems", "Query", "Scan", "SELECT", "SELECT *", "read transaction"];
 /// The operations that give a table its form and its settings.
@@ -61,8 +65,8 @@ impl<'a> Calls<'a> {
                 Entry::Return(returned) => drop(all.returns.insert(returned.id, returned)),
                 Entry::Artefact(artefact) => drop(all.artefacts.insert(artefact.id, artefact)),
                 Entry::Fault(fault) => all.faults.push(fault),
-                // The least offset that fits, so that a time which a client has asked for looks as it does to that
-                // client.
+                // Take the offset closest to 0 within the estimate, so that a time which a client has requested is
+                // shown as that client meant it.
                 Entry::Estimate(it) => all.offset_us = it.offset_us_min.max(it.offset_us_max.min(0)),
                 _ => {}
             }
@@ -89,8 +93,8 @@ impl<'a> Calls<'a> {
         body.and_then(|it| it.get().parse().ok()).unwrap_or_default()
     }
 
-    /// The changes of the table `subject`, or else the first call whose response has that ARN, with the earlier
-    /// attempts at it.
+    /// For a table's name, the calls that have changed the table. For an ARN, the first call that has returned the ARN,
+    /// preceded by earlier attempts with the same ClientToken.
     pub fn about(&self, subject: &str) -> Vec<u64> {
         if subject.starts_with("arn:") {
             let Some(first) = self.first_to_return(subject) else {
@@ -132,6 +136,7 @@ impl<'a> Calls<'a> {
         Some((input.get("SourceTableName")?.as_str()?.to_owned(), at_us))
     }
 
+    /// Converts a time of the service's clock to the clock that has timed the calls.
     fn on_recorder_us(&self, epoch_s: f64) -> i64 {
         ((epoch_s * SECOND_US) as i64).saturating_sub(self.offset_us)
     }
@@ -140,11 +145,11 @@ impl<'a> Calls<'a> {
         at_us.saturating_sub(self.start_us) as f64 / SECOND_US
     }
 
-    /// A request as a whole, with its times as those of the failure report.
+    /// Formats a whole request. Its timestamps are shown relative to `start_us`, like all times of the report.
     fn request(&self, call: &Call) -> String {
         let mut input = input(call);
         if let Some(members) = input.as_object_mut() {
-            members.retain(|name, _| !UNTOLD_MEMBERS.contains(&name.as_str()));
+            members.retain(|name, _| !OMITTED_MEMBERS.contains(&name.as_str()));
         }
         let since_start = |epoch_s: f64| {
             let at_us = self.on_recorder_us(epoch_s);
@@ -153,7 +158,7 @@ impl<'a> Calls<'a> {
         plain::request(&input, TableDefinition::Hidden, &since_start)
     }
 
-    /// A call, as far as it is about one item, with what it has returned of that item.
+    /// Formats the part of a call that concerns one item, and what the response has of that item.
     fn on_item(&self, call: &Call, subject: &Subject) -> String {
         let (input, output) = (input(call), self.output(call.id));
         let mut text = plain::names(&subject.table);
@@ -269,8 +274,8 @@ impl<'a> Scene<'a> {
         }
     }
 
-    /// If a call is about a backup: adds the call that has first shown it, and the deletion of its table before the
-    /// call.
+    /// If call `id` names a backup, adds the call that first returned the backup's ARN, and the last DeleteTable of the
+    /// backup's table before call `id`.
     pub fn add_history_of_backup(&mut self, id: u64) {
         let calls = self.calls;
         let request = calls.get(id).map(input).unwrap_or_default();
@@ -284,7 +289,7 @@ impl<'a> Scene<'a> {
         }
     }
 
-    /// Adds a call with the checker's words for it, which begin with its operation.
+    /// Adds a call with its outcome. `words` is the checker's description of the call, which begins with the operation.
     pub fn add_with_outcome(&mut self, id: u64, words: &str) {
         let Some(call) = self.calls.get(id) else {
             return;

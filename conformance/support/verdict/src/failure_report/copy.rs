@@ -1,4 +1,8 @@
-//! The backups, restores and exports of a witness, here called *copies*: their names, their calls, and their rule.
+//! Describes the backups, restores and exports in a failure report: their names, the calls that made them, and the rule
+//! for their items. All three are called *copies* here, and *artefacts* in the checker.
+//!
+//! For example, the checker's label "on demand backup 1" becomes "a backup" in a title, and elsewhere "the restored
+//! table" with that table's name.
 
 use lookback_checker::contract::{Anchor, Contract};
 use lookback_checker::format_duration;
@@ -10,6 +14,7 @@ use serde_json::Value;
 use super::calls::{Calls, Scene, input};
 use super::capitalised;
 
+/// The copies that occur in a *witness*, the checker's evidence for one violation.
 pub struct Copies<'a> {
     all: Vec<TableCopy<'a>>,
     calls: &'a Calls<'a>,

@@ -1,7 +1,7 @@
 //! Shows one item, and the part of a request or a response that is about it.
 //!
-//! The items of a load are wide on purpose. A failure report shows the key, the attributes that differ, and the
-//! shortest of the others.
+//! Generated workloads write items with many attributes. To stay readable, a failure report shows only the key, the
+//! attributes that differ, and the shortest of the others, as in `{pk: "a", n: 7, …}`.
 
 use lookback_reporting::failure_report::plain;
 use serde_json::{Map, Value, json};

@@ -1,4 +1,5 @@
-//! The failure report of a read, a backup, a restore or an export with one wrong item.
+//! Writes the failure report for one wrong item in a read, a backup, a restore or an export: a title such as "a backup
+//! has an item without its last write", an `expected` line and a `got` line.
 
 use lookback_checker::format_duration;
 use lookback_checker::verdict::{Anomaly, Role, Source, Witness, WriteEffect, WrongRead};
@@ -9,7 +10,7 @@ use super::copy::Copies;
 use super::failure;
 use super::items::{Subject, parse};
 
-/// Words the title and the two sides, and adds the calls on the item to `scene`.
+/// Builds the report's title, `expected` and `got`, and adds the calls on the item to `scene`.
 pub fn failure_report(
     read: &WrongRead,
     witness: &Witness,
@@ -50,9 +51,9 @@ pub fn failure_report(
     failure_report
 }
 
-/// The calls of a failure report besides the item's last write and the write of what was read. A witness that blames no
-/// single call is long, and most of its writes are too early or too late to matter. The writes that the read may have
-/// seen replace those.
+/// The calls to show besides the item's last write and the write whose value was read. These are normally all calls of
+/// the witness, the checker's evidence. But an `Unordered` witness is long, and most of its writes are too early or too
+/// late to matter. Then only its reads are shown, with the *rivals*: the writes that the read may have seen.
 fn other_calls(read: &WrongRead, witness: &Witness) -> Vec<Source> {
     let facts = witness.facts.iter();
     if read.anomaly != Anomaly::Unordered {
@@ -108,6 +109,7 @@ fn duration(duration_us: i64) -> String {
     }
 }
 
+/// Formats the `expected` and `got` lines.
 struct Sides<'a> {
     read: &'a WrongRead,
     subject: Option<Subject>,

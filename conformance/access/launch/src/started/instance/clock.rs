@@ -1,4 +1,8 @@
-//! The clock of an instance, where Lookback moves it from outside.
+//! Lets time pass for an instance whose clock Lookback moves from outside, with the preloaded library or the tracer.
+//!
+//! A wait of an hour normally becomes an instant jump of the clock. But if the service has *work* in progress, such as
+//! a table that is CREATING, a jump could trigger a time-out that real time would not. So the work first gets some real
+//! time. A *proof* checks by the timestamp of a new table that the service has followed the jumps.
 
 use std::sync::MutexGuard;
 use std::time::{Duration, Instant};
@@ -12,13 +16,14 @@ use crate::started::{Doubts, Mover, proof};
 
 /// An instance whose clock is further ahead is not used for another case: a service need not work after 2038.
 const OFFSET_MAX: Duration = Duration::from_secs(5 * 365 * 86_400);
-/// A smaller advance cannot be told from a slow response, so it is proved together with the next.
+/// A smaller advance is indistinguishable from a slow response, so it is proved together with later advances.
 const PROVABLE_ADVANCE_MIN: Duration = Duration::from_secs(60);
-/// For how long work may hold the clock back by keeping a processor busy. A service may also spin while it waits for
-/// the clock.
+/// For how long a busy processor may delay a jump, counted from the start of the work. There is a limit because a
+/// service may also spin while it waits for the clock.
 const COMPUTING_MAX: Duration = Duration::from_secs(20);
 
-/// What a run that has to confirm a failure does otherwise.
+/// Precautions that keep a jump of the clock from causing a failure, mainly for rerunning a failed test. The default
+/// takes none.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Care {
     /// The clock does not jump until running work has ended, or has had this much real time.
@@ -32,7 +37,7 @@ pub struct Care {
 pub enum Monotonic {
     /// They jump with it.
     Moved,
-    /// They stay real, except with [`Care`].
+    /// They stay real, unless [`Care::moves_monotonic`] is set.
     Movable,
     Real,
 }
@@ -60,7 +65,7 @@ impl Instance {
     /// running.
     ///
     /// # Errors
-    /// It has not, so nothing that happened since can be judged. The text says so.
+    /// The service has not followed, so no result since the last proof is valid.
     pub async fn prove_clock_again(&self) -> Result<(), String> {
         if let Some(error) = self.tracer_error() {
             return Err(error);
@@ -98,7 +103,7 @@ impl Instance {
         }
     }
 
-    /// Sets how the clock moves from now on. Returns the doubts that have arisen since the last call.
+    /// Sets the precautions for later jumps. Returns how the jumps since the last call may have caused a failure.
     pub fn begin_with(&self, care: Care) -> Doubts {
         *lock(&self.care) = care;
         std::mem::take(&mut *lock(&self.jumps)).doubts
@@ -126,15 +131,15 @@ impl Instance {
         advanced.map_err(|error| Unreachable::Clock(format!("the clock cannot be advanced: {error}")))
     }
 
-    /// Waits for at most `time` while work is running and the service computes, so that a failure afterwards needs no
-    /// careful run. Returns how long that took.
+    /// Waits for at most `time` while work is in progress and the service keeps a processor busy. That often spares a
+    /// rerun with [`Care`]. Returns the time waited.
     async fn wait_while_computing(&self, time: Duration) -> Duration {
         let (started, mut wait) = (Instant::now(), Wait::new(time));
         let polls = || lock(&self.jumps).polls(COMPUTING_MAX);
         let is_computing = || lock(&self.running).as_ref().is_some_and(|it| it.process.is_computing());
         let mut has_worked = false;
         while !polls().is_empty() && is_computing() {
-            // At first, it may only be finishing its last response.
+            // In the first round, the service may only be finishing its last response.
             has_worked = wait.has_slept();
             if wait.sleep().await.is_err() {
                 return time;
@@ -159,7 +164,7 @@ impl Instance {
         }
         while !polls().is_empty() && wait.sleep().await.is_ok() {
             for poll in polls() {
-                // A service that does not answer is a matter of the case's next request.
+                // The test's next request will report a service that does not respond.
                 if self.call(&poll).await.is_err() {
                     return started.elapsed();
                 }

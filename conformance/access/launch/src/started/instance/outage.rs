@@ -1,8 +1,7 @@
-//! The only place where the process of an instance is replaced, and so where a crash or a failed restart is noticed and
-//! logged.
+//! Detects and logs *outages*, which are crashes and failed restarts, and replaces the process of an instance.
 //!
-//! The supervisor proves a stop: it ends when no process of the service is left. No connection is open meanwhile,
-//! because a server may wait for it.
+//! A stop is complete when the service's supervisor exits, which it does once no process of the service is left. All
+//! connections are closed first, because a server may wait for them before it exits.
 
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, Weak};
@@ -35,7 +34,7 @@ pub struct Outage {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum OutageKind {
     Crash,
-    /// It has not come back from a restart. The text says what its process has done instead.
+    /// The service has not come back from a restart. The text says what its process has done instead.
     FailedRestart(String),
 }
 
@@ -83,7 +82,7 @@ impl History {
 }
 
 impl Instance {
-    /// The number of its outages that are over, or will never be.
+    /// The number of recorded outages. A crash counts only once the crashed process has been cleared away.
     pub fn outage_count(&self) -> usize {
         lock(&self.outages).len()
     }
@@ -153,8 +152,8 @@ impl Instance {
         }
     }
 
-    /// Like [`Self::outage_after`], after a request has got no response. A process closes its port a moment before it
-    /// has ended.
+    /// Like [`Self::outage_after`], for use after a request has got no response. If the port is closed, this waits for
+    /// the process to end, because a crashing process closes its port a moment earlier.
     pub async fn outage_behind_silence(&self, count: usize) -> Option<Outage> {
         match self.failed_start.get().is_some() || self.witness().await.is_some() {
             true => self.outage_after(count),
@@ -166,7 +165,8 @@ impl Instance {
     pub async fn revive(&self) -> bool {
         let _replacing = self.replacing.lock().await;
         if let Some(Outage { output, .. }) = self.crash() {
-            // Shrinking repeats a crash many times, and needs only one warning. The first lines may name the port.
+            // Shrinking a failed test repeats its crash many times, so warn only if the output has changed. Compare the
+            // second half, because the first lines may name the port.
             let end = Vec::from_iter(output.iter().skip(output.len() / 2).cloned());
             if lock(&self.history.last_warning).replace(end.clone()) != Some(end) {
                 let (name, output) = (&self.description.name, output.join("\n"));
@@ -212,7 +212,7 @@ impl Instance {
         Ok(())
     }
 
-    /// Stops the process. Returns whether that has sufficed, and it did not have to be killed instead.
+    /// Stops the process. Returns false if a clean stop was requested and not achieved.
     pub(in crate::started) async fn stop_by(&self, shutdown: Shutdown) -> bool {
         let running = {
             let (mut outages, crash) = (lock(&self.outages), self.crash());

@@ -1,4 +1,7 @@
-//! One try to start the process of an instance. A start has ended when the service serves ListTables.
+//! Makes one attempt to start the process of an instance, and waits until the service responds to ListTables.
+//!
+//! A [`Recipe`] holds what every start of one instance reuses: the command, the ports and the clock. `start.rs` decides
+//! whether a failed attempt is repeated.
 
 use std::net::TcpStream;
 use std::sync::atomic::Ordering;
@@ -17,8 +20,8 @@ use crate::{LaunchSpec, Port, PreloadedClock, Process};
 const S3_PORT: &str = "{s3-port}";
 /// After this time, the user is told what the start is waiting for.
 const START_NOTICE_AFTER: Duration = Duration::from_secs(15);
-/// For so long, a server error of a new service means that it is loading. It may also be a defect of ListTables, which
-/// cases report.
+/// For this long, a server error from a new service is taken to mean that it is still loading. After that, the error
+/// counts as a defect of ListTables, which is for the test cases to report.
 const FIRST_LOADING_MAX: Duration = Duration::from_secs(10);
 /// How long a port may stay open after the last process of the command has ended, as that of a container does.
 const PORT_CLOSING_TIMEOUT: Duration = Duration::from_secs(2);
@@ -34,7 +37,7 @@ pub(super) struct Recipe {
     pub link: Arc<ChildLink>,
 }
 
-/// A process, and after it the check that nothing of it is left. Fields are dropped in their order.
+/// A started process. Fields are dropped in order, so the port is checked after the process has stopped.
 pub(super) struct Running {
     pub process: Process,
     /// Set once the end of the process is logged.
@@ -42,10 +45,11 @@ pub(super) struct Running {
     port_check: PortCheck,
 }
 
+/// On drop, warns if something still listens on the port, such as a detached container.
 struct PortCheck {
     name: String,
     port: u16,
-    /// Whether the service has never got the port, so that whatever listens there is another program.
+    /// Set if the service ended during its start, so that whatever listens on the port is another program.
     is_expected_open: bool,
 }
 
@@ -87,7 +91,7 @@ pub(in crate::started) struct Failure {
 pub(in crate::started) enum FailureKind {
     /// The process has ended, or is no DynamoDB.
     Failed,
-    /// The same, and another program has one of its ports.
+    /// Like `Failed`, and another program has bound one of the instance's ports.
     TakenPort,
     TimedOut,
     /// The run has stopped waiting for it.
@@ -111,7 +115,7 @@ fn start_error(error: std::io::Error) -> CommandError {
 }
 
 impl Recipe {
-    /// With new ports, and a clock of its own.
+    /// Reserves new ports, and creates a new clock if the launcher moves clocks.
     pub fn new(launcher: &Launcher) -> Result<Self, CommandError> {
         let spec = launcher.spec.clone();
         let s3_port = spec.mentions(S3_PORT).then(Port::reserve);
@@ -229,7 +233,8 @@ impl Recipe {
             let listed = lists_tables(&endpoint).await;
             let is_late = started.elapsed() > FIRST_LOADING_MAX || process.has_ended();
             let is_loading = listed.is_none() && !never_lists.fetch_or(is_late, Ordering::Relaxed);
-            // What a connection has found out while the service was loading does not hold.
+            // Connecting also probes the service, and probes made while it was loading are unreliable. So connect once
+            // more after the loading has ended.
             if !std::mem::replace(&mut was_loading, is_loading) && !is_loading {
                 return Ok(Connection { endpoint, options, lists_tables: listed == Some(true) });
             }

@@ -1,8 +1,10 @@
-//! Restarts a persistent service: where a step of a case says so, and for `check` between a change and the request that
-//! relies on it, so that every case also tests what is stored.
+//! Restarts a service that claims to keep its data on disk, to test that it does.
 //!
-//! [`UnprovedChanges`] chooses those requests, but there is no restart while the service reports work in progress. A
-//! case that has restarts of its own gets no other, which would blur their before and after.
+//! A restart is either a step of a test case, or automatic. For example, `check --persistent` restarts the service
+//! between CreateBackup and RestoreTableFromBackup, so a backup that was only in memory fails the case.
+//!
+//! [`UnprovedChanges`] chooses the requests that get an automatic restart. There is none while the service reports work
+//! in progress, and none in a case with restart steps, which compares the states before and after its own restarts.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -14,10 +16,10 @@ use lookback_command::CommandError;
 use super::{Instance, lock};
 use crate::unproved::UnprovedChanges;
 
-/// What the user says that a service survives, and who restarts it.
+/// Which stops the service's data survives according to the user, and whether restarts are automatic.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Durability {
-    /// The hardest stop; `None` if it keeps nothing.
+    /// The harshest stop that the data survives; `None` if the service keeps nothing.
     pub shutdown: Option<Shutdown>,
     /// Whether it is restarted before the requests that rely on its storage.
     pub is_automatic: bool,
@@ -34,12 +36,12 @@ impl Instance {
         *lock(&self.durability) = durability;
     }
 
-    /// Whether it is restarted during every case, which therefore needs it for itself.
+    /// Whether restarts are automatic. Concurrent cases cannot share such an instance.
     pub fn is_persistent(&self) -> bool {
         lock(&self.durability).is_automatic
     }
 
-    /// The hardest stop that it is to survive.
+    /// The harshest stop that the service claims to survive, and by default a kill.
     pub fn shutdown(&self) -> Shutdown {
         lock(&self.durability).shutdown.unwrap_or(Shutdown::Kill)
     }
@@ -54,7 +56,7 @@ impl Instance {
         lock(&self.first_restart).is_some()
     }
 
-    /// Says whether the next case restarts it by itself.
+    /// Records whether the next case has restart steps, which turns the automatic restarts off.
     pub fn set_own_restarts(&self, has_any: bool) {
         self.has_own_restarts.store(has_any, Ordering::Relaxed);
     }
@@ -63,7 +65,7 @@ impl Instance {
         lock(&self.durability).shutdown.is_some()
     }
 
-    /// Restarts it by its [`Self::shutdown`].
+    /// Stops the service in the way that [`Self::shutdown`] returns, and starts it again.
     ///
     /// # Errors
     /// The service has outlived its command, as a container outlives its client, or it does not start.
@@ -85,7 +87,7 @@ impl Instance {
         }
         let before_s = self.now().await.map_err(broken)?;
         self.replace_process(shutdown).await?;
-        // A clock of the service's own may begin again.
+        // A service with a clock of its own may have reset it, so advance it again by the time that it has lost.
         if let Ok(lost) = Duration::try_from_secs_f64(before_s - self.now().await.map_err(broken)?) {
             self.endpoint.wait(lost).await.map_err(broken)?;
         }
@@ -114,7 +116,7 @@ impl Instance {
         Ok(())
     }
 
-    /// Nothing promises that work in progress survives a crash.
+    /// Whether no work, such as an export, is in progress. Nothing promises that such work survives a crash.
     async fn is_idle(&self) -> Result<bool, Unreachable> {
         let polls = || lock(&self.jumps).polls(Duration::MAX);
         for poll in polls() {

@@ -1,4 +1,4 @@
-//! Starts the process of an instance, and tells a service that cannot start from a start that was unlucky.
+//! Starts the process of an instance, with retries, so that bad luck is not reported as a defect of the service.
 //!
 //! | what has happened | a new instance | a restart, whose ports may name the service's files |
 //! | --- | --- | --- |
@@ -26,9 +26,10 @@ use crate::started::Launcher;
 const TRIES_MAX: usize = 5;
 /// How long a restart waits for another program to release its port.
 const TAKEN_PORT_TIMEOUT: Duration = Duration::from_secs(60);
-/// How long the next command may take to end what has outlived the last, such as a container.
+/// How long the start command may take to end something that still holds the port, such as the previous container.
 const TAKEOVER_TIMEOUT: Duration = Duration::from_secs(5);
-/// The time for a start, once another has used up all of its own. Shrinking meets such a defect again and again.
+/// The shorter time limit for starts after one has timed out, since shrinking a failed test repeats the hang many
+/// times.
 const REPEATED_START_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long a start or a stop goes on after Ctrl-C. A service that comes back in that time still gets its clean-up.
 const TIME_AFTER_INTERRUPT: Duration = Duration::from_secs(5);
@@ -110,6 +111,8 @@ impl Instance {
         Err(failure.error)
     }
 
+    /// Retries a failed start once. If the retry works, repeats the stop and the start to see whether the failure
+    /// recurs.
     async fn start_until_certain(&self, survived: Option<Shutdown>) -> Result<(), Failure> {
         let first_failure = match self.start_when_ports_are_free().await {
             Err(failure) if failure.kind == FailureKind::Failed && failure.problem.is_some() => failure,

@@ -1,4 +1,4 @@
-//! Stops an instance for good, and logs a service that aborts at that.
+//! Stops an instance permanently, and logs an incident if the service aborts while it shuts down.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -77,7 +77,7 @@ async fn until_silent(weak: &Weak<Instance>) -> Option<Arc<Instance>> {
         let instance = weak.upgrade()?;
         let is_running = instance.process_id().is_some();
         let mut silent_since = lock(&instance.silent_since);
-        // A restart has its own limit.
+        // Without a process, a restart is under way, which has its own time limit.
         if !is_interrupted() || !is_running {
             *silent_since = None;
         } else if silent_since.get_or_insert_with(Instant::now).elapsed() > SILENCE_AFTER_INTERRUPT_MAX {
