@@ -70,7 +70,7 @@ impl Bindings {
         self.values.remove(name)
     }
 
-    /// Makes `${unique:NAME}` begin with this prefix.
+    /// Makes the value of `${unique:NAME}` begin with this prefix.
     pub fn make_names_unique(&mut self, prefix: &str) {
         self.set(UNIQUE, prefix);
     }
@@ -79,7 +79,7 @@ impl Bindings {
     /// it, and `unique:NAME` or `unique:NAME:NUMBER` is a name that no other case uses.
     pub fn get(&self, name: &str) -> Option<Value> {
         if let Some(unique) = name.strip_prefix(UNIQUE) {
-            // Suspended cases of releases without this form hold the bare name.
+            // A case that an earlier release has suspended (`--resume`) has no prefix, and keeps the plain name.
             return Some(match self.values.get(UNIQUE).and_then(Value::as_str) {
                 Some(prefix) => format!("{prefix}-{}", unique.replace(':', "-")).into(),
                 None => unique.split(':').next().into(),
@@ -111,7 +111,7 @@ impl Bindings {
     }
 }
 
-/// A text with the bare name in place of each `${unique:NAME}`.
+/// Replaces each `${unique:NAME}` in a text with `NAME`.
 pub fn without_unique_names(text: &str) -> String {
     let mut parts = text.split("${unique:");
     let first = parts.next().unwrap_or_default().to_owned();

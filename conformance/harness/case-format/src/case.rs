@@ -57,7 +57,7 @@ pub struct Case {
     pub why: Option<String>,
     /// Ids of the recorded observations of DynamoDB that support the expected responses.
     pub records: Vec<String>,
-    /// What `explore` has noted when it saved the case.
+    /// Metadata of a case that `explore`, the random search, has saved for a failure.
     pub found: Option<found::Found>,
     is_slow: bool,
     replaces: Vec<String>,
@@ -80,7 +80,7 @@ impl DerefMut for Case {
 }
 
 impl Case {
-    /// Stands in reports for a case of which a stored file has only the id.
+    /// A stand-in, for reports, for a case of which a stored file has only the id.
     pub fn placeholder(id: &str) -> Self {
         let mut case = Self { title: "A case that is no longer in the catalogue".to_owned(), ..Self::default() };
         case.id = id.to_owned();
@@ -100,7 +100,7 @@ impl Case {
         Self { program, source, title, ..Self::default() }
     }
 
-    /// Whether it has much more than its failure can need, so that only shrinking tells what that is.
+    /// Whether the case has far more steps than any one failure needs, so that only shrinking shows which steps matter.
     pub fn is_long_history(&self) -> bool {
         self.id.starts_with(GENERATED) || generated::history::is_history_id(&self.id)
     }
@@ -142,11 +142,12 @@ impl Case {
 pub const OWN: &str = "file/";
 
 impl WaitStep {
+    /// Whether the step is `"wait_s": "lag"`, which waits until the latest restorable time has reached the present.
     pub fn is_for_lag(&self) -> bool {
         matches!(&self.wait_s, Quantity::Binding(name) if name == "lag")
     }
 
-    /// A length that is only known at run time counts as 0.
+    /// The length of the wait. `"lag"` counts as `lag_s`, and a variable as 0.
     pub fn length_s(&self, lag_s: f64) -> f64 {
         let unknown_s = if self.is_for_lag() { lag_s } else { 0.0 };
         self.wait_s.number().unwrap_or(unknown_s)

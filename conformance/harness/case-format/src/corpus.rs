@@ -1,7 +1,8 @@
-//! The corpus: clauses, records, test cases and expected results. It is read from a
-//! folder or embedded in the binary.
+//! The *corpus*: the built-in test cases and their evidence. It is read from a folder or embedded in the binary (see
+//! [`source`]).
 //!
-//! - [`source`]: where the files come from; [`clause`] and [`record`]: what they hold.
+//! A [`clause`] is one rule of DynamoDB's behaviour, such as BACKUP-CREATE-008. A [`record`] is an observation of the
+//! real service. A case cites the clauses that it tests, and the records that support its expected responses.
 
 mod built_in;
 pub mod clause;
@@ -161,7 +162,7 @@ impl Corpus {
                     if selected.is_empty() {
                         continue;
                     }
-                    // The test of the index has validated this text.
+                    // The index has this exact text, and the test of the index has fully validated it.
                     load::read(id, &file(), &text, load::Validation::Types, is_selected)
                 }
             };
@@ -190,7 +191,7 @@ impl Corpus {
         }
     }
 
-    /// Takes in a case of a stored file, in place of the one with its id.
+    /// Adds a case that comes from a recording or a `--resume` file. It replaces any case with the same id.
     pub fn adopt(&mut self, case: Case) {
         self.unloaded.retain(|it| it.id != case.id);
         self.cases.retain(|it| it.id != case.id);

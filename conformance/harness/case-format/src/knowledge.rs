@@ -1,9 +1,9 @@
-//! What we know about each member of a request or a response, and about each error: the rule that it follows, and the
-//! outcomes that this allows.
+//! Which rule of DynamoDB a wrong response breaks, and whether the difference counts against the service.
 //!
-//! `corpus/api/fields.txt` has a row for each of these [`ApiSubject`]s. Where we tolerance that DynamoDB answers as the
-//! reference model does, the row allows a set of outcomes. Anything else breaks the rule of the row, which a failure
-//! report or a test then cites.
+//! The table `corpus/api/fields.txt` has a *row* for each *member* (field) of a request or response, and for each
+//! error. A row names a *rule* (or *clause*) by its id. For example, a wrong `ScannedCount` breaks ITEM-042, which the
+//! failure report then cites. Where it is uncertain that DynamoDB responds as Lookback's reference model does, the row
+//! has a *tolerance*: it allows several outcomes, and says why.
 //!
 //! | module | job |
 //! | --- | --- |
@@ -14,7 +14,7 @@
 //! | `tolerances`, `changes` | the outcomes that some requests allow, and the states that a changing table may show |
 //! | `citation` | chooses the rule that a finding of a case cites |
 //! | `weight` | says whether a difference has the evidence to fail a run |
-//! | `loss` | says whether it is a lost or wrong item, backup or table |
+//! | `loss` | says whether a difference is a lost or wrong item, backup or table |
 
 mod api;
 pub mod changes;
@@ -69,10 +69,10 @@ pub enum ApiSubject {
     },
 }
 
-/// What a row says about its subject.
+/// How a row judges a difference between a service and the reference model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RowRuling {
-    /// The id of the clause or the record that the subject follows.
+    /// The difference breaks the clause, or contradicts the record (an observation of DynamoDB), with this id.
     Rule(&'static str),
     /// The service's outcome is among those that the row allows, for the reason in this sentence.
     Tolerance(&'static str),

@@ -1,4 +1,5 @@
-//! The format of a case, and the corpus of cases with their evidence.
+//! The format of Lookback's test *cases* (JSON files with requests and expected responses), and the *corpus*: the
+//! built-in cases, with the evidence that DynamoDB behaves as they demand.
 //!
 //! [`corpus::Corpus::load`] gives the built-in cases, and [`case::load::parse`] reads one file.
 //!
@@ -9,8 +10,8 @@
 //! | [`bind`] | `${...}` and computed values |
 //! | [`pattern`] | what a response must match |
 //! | [`recovery_paths`] | which backups, restores, exports and imports a case makes |
-//! | [`corpus`] | clauses, records and cases |
-//! | [`knowledge`] | the rule or the doubt about each member and error |
+//! | [`corpus`] | cases, *clauses* (rules of DynamoDB) and *records* (observations of DynamoDB) |
+//! | [`knowledge`] | the rule for each field and error of the API, and the deviations that are tolerated |
 
 pub mod bind;
 pub mod case;

@@ -1,10 +1,9 @@
-//! What a case does, as types. The runner takes a [`Program`], the state machine builds one, the shrinker edits it, and
-//! the writer of tests reads it.
+//! A [`Program`] is the executable part of a test case: its tables and its list of typed steps ([`Action`]s).
 //!
-//! A [`Case`](crate::case::Case) holds the program that its file was loaded into. Here
-//! a new feature is a new [`Action`], or a field of one.
+//! A [`Case`](crate::case::Case) holds the program that its file was loaded into. The random generator builds programs
+//! too. The runner executes a program, the shrinker edits it, and it can be written out as a test.
 //!
-//! Bodies of requests, items and patterns stay JSON, because a case may send a wrong one on purpose.
+//! Request bodies, items and patterns stay untyped JSON, because a case may send an invalid request on purpose.
 
 mod action;
 pub mod build;
@@ -41,17 +40,18 @@ pub struct Program {
     pub needs: Vec<Need>,
     pub tables: BTreeMap<String, TableSpec>,
     pub buckets: Vec<String>,
-    /// A finding, an expectation and a recording name a step by its position here, which is that in the file.
+    /// Reports, expectation files and recordings name a step by its index here, which is the same as in the file.
     pub steps: Vec<Action>,
     pub unspecified: Option<String>,
-    /// Whether its writes and listings only prepare recoveries, so that it may get past a defect of them by other
-    /// requests.
+    /// Whether its writes and listings only prepare a backup, restore or export. The runner may then work around a
+    /// defect in them by sending other requests (a *detour*).
     pub takes_detours: bool,
-    /// Whether every field of its recoveries is [compared](lookback_differential_fields::fields) with the reference
-    /// model's, if the run asks for that. `explore` sets this in the programs that it generates. No file has it: a
-    /// saved case checks its field in a step of its own.
+    /// Whether every field of the responses about backups, restores, exports and imports is
+    /// [compared](lookback_differential_fields::fields) with the reference model's, if the run asks for that. `explore`
+    /// sets this in the programs that it generates. It is not saved: a saved case checks the wrong field in an explicit
+    /// step.
     pub compares_fields: bool,
-    /// Whether the shrinker has made it from a generated program. No file has that.
+    /// Whether the shrinker has derived it from a generated program. Not saved in a case file.
     pub is_shrunk: bool,
     pub circumstances: Circumstances,
 }
@@ -75,7 +75,7 @@ fn waits_s(steps: &[Action], lag_s: f64) -> f64 {
     lengths.sum()
 }
 
-/// The datasets that steps name, themselves or in a variable.
+/// The datasets (descriptions of generated data) that the steps contain, directly or as the value of a variable.
 fn datasets(steps: &[Action]) -> Vec<Dataset> {
     let parsed = |it: &Value| it.get("kind").and_then(|_| generated::dataset(it).ok());
     let of_steps = steps.iter().flat_map(|step| match step {
@@ -96,7 +96,7 @@ impl Program {
         self.clauses.first().map(String::as_str)
     }
 
-    /// Whether it is a random program of the state machine, or a case that was saved from one.
+    /// Whether the program was generated randomly, or is a case that was saved from such a program.
     pub fn is_random(&self) -> bool {
         self.takes_detours && !self.kind.is_fixed()
     }
@@ -119,7 +119,7 @@ impl Program {
         self.faults().any(|it| it.shutdown().is_some())
     }
 
-    /// Each run of calls that overlap, with the position of its first.
+    /// Each group of concurrent calls: the index of its first step, how the calls overlap, and the steps.
     pub fn groups(&self) -> impl Iterator<Item = (usize, Overlap, &[Action])> {
         let mut end = 0;
         let runs = self.steps.chunk_by(|one, next| one.group() == next.group());
@@ -136,7 +136,7 @@ impl Program {
         waits_s(&self.steps, LAG_WAIT_S)
     }
 
-    /// On a service whose latest restorable time does not lag.
+    /// Like [`Self::waits_s`], on a service whose latest restorable time does not lag.
     pub fn waits_s_without_lag(&self) -> f64 {
         waits_s(&self.steps, NO_LAG_WAIT_S)
     }
@@ -185,7 +185,7 @@ impl Program {
         prepared.chain(created.cloned()).collect()
     }
 
-    /// Whether anything that it sends or expects passes a test.
+    /// Whether `test` is true of any value that the program sends or expects.
     pub fn any_value(&self, test: impl Fn(&Value) -> bool) -> bool {
         let of_step = |step: &Action| {
             let Templates { texts, values } = step.templates();

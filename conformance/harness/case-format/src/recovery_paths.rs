@@ -1,6 +1,8 @@
-//! What a case can find, as its steps show: its tier, and the recovery paths that it takes.
+//! Derives from the steps of a case which *recovery paths* it uses (on-demand backup, SYSTEM backup, point-in-time
+//! restore, full or incremental export, import), and its *tier*: the most severe kind of difference that it can find.
 //!
-//! A case declares neither, so both also apply to users' own cases.
+//! For example, if a step compares the items of a table that RestoreTableFromBackup has created, those items came
+//! through a backup. A case declares neither its paths nor its tier, so this also works for users' own cases.
 
 use std::collections::BTreeSet;
 
@@ -51,7 +53,8 @@ pub fn started_by(program: &Program, step: &Action) -> Option<RecoveryPath> {
     starts_job.then(|| served_by(program, step))?
 }
 
-/// The path that a step belongs to: it makes, finds or recovers a backup, a time or an export, or imports a table.
+/// The recovery path that a step belongs to: the step creates, lists, describes or restores a backup, restores to a
+/// point in time, or starts or inspects an export or an import.
 pub fn served_by(program: &Program, step: &Action) -> Option<RecoveryPath> {
     if let Action::Export(_) = step {
         return Some(RecoveryPath::Export);
@@ -88,8 +91,8 @@ pub fn last_started(program: &Program, index: usize) -> Option<RecoveryPath> {
     steps.rev().find_map(|step| started_by(program, step))
 }
 
-/// The path of the job that the top-level step `index` starts or waits for. Several jobs may be running, so only a
-/// step that names none is about the last one.
+/// The recovery path of the job that the top-level step `index` starts or waits for. Several jobs may be running, so
+/// the job that was started last is assumed only if the step identifies none.
 pub fn of_job_at(program: &Program, index: usize) -> Option<RecoveryPath> {
     let step = program.steps.get(index)?;
     let own = match step.operation() {
@@ -100,14 +103,14 @@ pub fn of_job_at(program: &Program, index: usize) -> Option<RecoveryPath> {
     own.or_else(|| of_compared_items(program, index, step)).or_else(|| last_started(program, index))
 }
 
-/// The path by which the items came that the step of a finding has compared, if it is such a step.
+/// [`of_compared_items`] for the step with this id, if that step compares items.
 pub fn of_comparison(program: &Program, id: &StepId) -> Option<RecoveryPath> {
     of_compared_items(program, id.index?, comparison(program, id)?)
 }
 
-/// The path by which the items came that `step` compares, within the top-level step `index`; `None` for a table
-/// that was filled by writes. Where the case does not show which call made the table or export, it is the last path
-/// that was started.
+/// The recovery path that produced the items which `step` compares; `None` for a table that was filled by writes.
+/// `step` is, or lies inside, the top-level step `index`. If the case does not show which call made the table or
+/// export, the path that was started last is assumed.
 pub fn of_compared_items(program: &Program, index: usize, step: &Action) -> Option<RecoveryPath> {
     let subject = match step {
         Action::Items(step) => Some(step.items.as_str()),

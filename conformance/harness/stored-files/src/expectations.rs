@@ -1,21 +1,24 @@
-//! Expectation files, such as `corpus/targets/<name>.json`: the cases that ran on a target, and those that it did not
-//! pass.
+//! Expectation files, such as `corpus/targets/<name>.json`: the known failures of one *target* (a service under test).
+//!
+//! For example, an emulator's DescribeBackup omits `TableId`. Its file lists the test case that notices this, so CI
+//! passes until that case fails differently or another case fails. An *update* rewrites the file from the results of a
+//! run, and [`Criteria`] decides whether a result is expected.
 //!
 //! An unexpected pass fails a run too: an expectation that is no longer true hides the next regression.
 //!
 //! A file has these fields:
 //!
 //! - `target`: the service's name in reports: at first that of `--target` or of the file, and yours to edit.
-//! - `expectations`: each case that fails, weakly too, or is unsupported or undecided, with a reason that you may
-//!   replace by your own.
+//! - `expectations`: each case that fails (even on weak evidence), is unsupported or is undecided, with a reason that
+//!   you may replace by your own.
 //! - `differences`: how each failing case fails.
-//! - `wrong_items`: checksums of the keys of up to 100 wrong items of each read, so that the example of a larger loss
-//!   is a new one.
+//! - `wrong_items`: checksums of the keys of up to 100 wrong items of each read, so that a report can show a newly
+//!   wrong item.
 //! - `ran`: each case that has run: its verdict, a checksum of what the case sends and expects, and the revision of
 //!   Lookback's runner.
-//! - `not_run`: the other cases of the catalogue.
-//! - `promises`: the row of each promise, after a run of `--profile promises`.
-//! - `generated`: the causes of the failures of generated programs.
+//! - `not_run`: the other cases of the catalogue (the built-in cases).
+//! - `promises`: whether each promise (a headline guarantee of DynamoDB) was kept in a run of `--profile promises`.
+//! - `generated`: the causes (symptoms without names or values) of the failures of randomly generated programs.
 
 pub mod changes;
 mod criteria;
@@ -89,14 +92,14 @@ pub struct Expectations {
     /// Case id -> short checksums of the keys of its wrong items.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub wrong_items: BTreeMap<String, String>,
-    /// Case id -> its verdict at the last update that ran it. Every step down from that is unexpected, even on weak
-    /// evidence. Files of earlier releases do not say what ran.
+    /// Case id -> its verdict at the last update that ran it. Any worse verdict is unexpected, even on weak evidence.
+    /// Files of earlier releases do not say what ran.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub ran: BTreeMap<String, RecordedVerdict>,
     /// The cases that existed, but that no update has run. A case that is neither here nor in `ran` is *new*.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub not_run: BTreeSet<String>,
-    /// The id of a promise -> its row.
+    /// Promise id -> its expected row in the report's table of promises.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub promises: BTreeMap<String, ExpectedRow>,
     /// The causes of the failures of generated programs.
@@ -130,7 +133,7 @@ impl PromiseAnswer {
 #[serde(deny_unknown_fields)]
 pub struct ExpectedRow {
     pub answer: PromiseAnswer,
-    /// For people. No run compares it.
+    /// Only for human readers; never compared.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub reason: String,
 }
@@ -306,7 +309,7 @@ impl Expectations {
         self.expect(&run.id, expected, run.failure.as_ref());
     }
 
-    /// Whether the `known` reason of a case still holds after this run.
+    /// Whether an update keeps the reason text of the `known` entry, instead of generating a new text from this run.
     fn keeps_reason(&self, known: &Expected, run: &CaseResult) -> bool {
         if known.verdict != run.verdict || known.reason.is_empty() {
             return false;

@@ -1,5 +1,4 @@
-//! The files that users keep between runs of cases. Each has a module `migration`, and no other code knows of earlier
-//! releases.
+//! The files that users keep between test runs. The code for files of earlier releases is in each module's `migration`.
 //!
 //! | module | file |
 //! | --- | --- |

@@ -1,9 +1,9 @@
 //! Records the requests and responses of cases, and judges them again offline.
 //!
-//! A recording is a function of each case's journal: its `events` are the requests and responses, and the clock
-//! readings that the runner used. A [`Recorder`] passes them through `redact` and appends them to a `file`. A
-//! [`Recording`] runs the cases with their `playback` in place of the service, and `analysis` compares the recorded
-//! responses with those of the reference model.
+//! While a case runs, everything that happens is appended to its *journal*. A recording keeps the part that came from
+//! outside, the [`events`]: requests, responses and clock readings. A [`Recorder`] passes them through [`redact`] and
+//! appends them to a [`file`](mod@file). A replay reads a [`Recording`], and runs each case again with a [`playback`]
+//! in place of the service.
 
 pub mod events;
 pub mod file;

@@ -10,15 +10,15 @@
 //! - a resumed case stays *waiting*, and can be resumed again, until it sends a mutating request;
 //! - a case that was *begun* when the program ended is cleaned up and restarted with new resource names;
 //! - a verdict is saved before clean-up begins;
-//! - a wrong response and a throttle are saved when they are [`seen`], and no later result removes them;
-//! - the file carries each case, which waits and is reported as it began, whatever becomes of the catalogue.
+//! - a wrong response or a throttled request is saved at once, and no later result removes it (see [`seen`]);
+//! - the file holds a copy of each case, so that a change of the built-in case does not affect a suspended one.
 //!
-//! [`state`] defines the content, [`file`](mod@file) does the I/O, and [`keeper`] applies the transitions.
-//! [`invocation`] has the steps before and after the cases. A file that is rejected with an [`error`] is never
+//! [`state`] defines the content, [`file`](mod@file) does the I/O, and [`keeper`] applies the transitions. The runner's
+//! module `invocation` has the work before and after the cases. A file that is rejected with an [`error`] is never
 //! modified.
 //!
-//! A case falls due by the service's `Date` headers, or else by this machine's clock. On AWS, the ARNs of its tables
-//! tell the file of another account from one whose tables are all lost.
+//! The end of a wait is measured by the service's `Date` headers, or else by this machine's clock. On AWS, the saved
+//! table ARNs show whether the tables were lost, or the file just belongs to another account.
 
 mod carried;
 pub mod created;

@@ -34,17 +34,17 @@ pub fn value(bindings: &Bindings, expression: &Value) -> Result<Value, BindError
     evaluate(&mut Substitution::new(bindings), expression)
 }
 
-fn evaluate(making: &mut Substitution<'_>, expression: &Value) -> Result<Value, BindError> {
+fn evaluate(substitution: &mut Substitution<'_>, expression: &Value) -> Result<Value, BindError> {
     if let Some((name, arguments)) = as_function_call(expression) {
-        let arguments = evaluate(making, arguments)?;
-        return apply(making, name, &arguments);
+        let arguments = evaluate(substitution, arguments)?;
+        return apply(substitution, name, &arguments);
     }
     match expression {
-        Value::Array(values) => values.iter().map(|it| evaluate(making, it)).collect(),
+        Value::Array(values) => values.iter().map(|it| evaluate(substitution, it)).collect(),
         Value::Object(fields) => {
-            fields.iter().map(|(name, inner)| Ok((making.string(name)?, evaluate(making, inner)?))).collect()
+            fields.iter().map(|(name, it)| Ok((substitution.string(name)?, evaluate(substitution, it)?))).collect()
         }
-        other => making.value(other),
+        other => substitution.value(other),
     }
 }
 
@@ -53,7 +53,7 @@ fn as_function_call(value: &Value) -> Option<(&str, &Value)> {
     only_field(value).filter(|(name, _)| name.starts_with('$'))
 }
 
-fn apply(making: &mut Substitution<'_>, name: &str, arguments: &Value) -> Result<Value, BindError> {
+fn apply(substitution: &mut Substitution<'_>, name: &str, arguments: &Value) -> Result<Value, BindError> {
     let text = |value| string_argument(name, value);
     match (name, elements(arguments)) {
         ("$add", [left, right]) => add(left, right),
@@ -62,7 +62,7 @@ fn apply(making: &mut Substitution<'_>, name: &str, arguments: &Value) -> Result
         ("$compose", [Value::Array(first), Value::Array(second)]) => Ok(records::compose(first, second)),
         ("$replace", [input, old, new]) => {
             let (input, old, new) = (text(input)?, text(old)?, text(new)?);
-            making.count(input.matches(old).count().saturating_mul(new.len()))?;
+            substitution.count(input.matches(old).count().saturating_mul(new.len()))?;
             Ok(input.replace(old, new).into())
         }
         ("$last" | "$first", [input, separator]) => {

@@ -1,5 +1,5 @@
-//! Fills the `${name}` of one value, within the limits. Variables that are made of each other can double with each
-//! step.
+//! Substitutes each `${name}` in one JSON value, and limits the size of the result. Without a limit, a case that
+//! repeats `a = "${a}${a}"` would exhaust the memory.
 
 use lookback_files::limits::{CASE_VALUE, NESTING};
 use lookback_findings::json::repetition;
@@ -8,10 +8,10 @@ use serde_json::Value;
 use super::text::{Piece, pieces};
 use super::{BindError, Bindings};
 
-/// What each value counts besides its text, since a long list of numbers takes memory too.
+/// The size that is counted for each JSON value besides its text, since a long list of numbers takes memory too.
 const VALUE_BYTES: usize = 16;
 
-/// The making of one value.
+/// One substitution, with the number of bytes that it has produced so far.
 pub(super) struct Substitution<'b> {
     bindings: &'b Bindings,
     made_bytes: usize,
@@ -22,7 +22,7 @@ impl<'b> Substitution<'b> {
         Self { bindings, made_bytes: 0 }
     }
 
-    /// Counts bytes that are about to be made.
+    /// Counts bytes before they are allocated, and fails if the total exceeds the limit.
     pub fn count(&mut self, bytes: usize) -> Result<(), BindError> {
         self.made_bytes = self.made_bytes.saturating_add(bytes);
         Ok(CASE_VALUE.check(self.made_bytes)?)

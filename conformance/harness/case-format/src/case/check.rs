@@ -28,7 +28,7 @@ pub fn problems(case: &Case) -> Vec<Problem> {
 }
 
 impl Program {
-    /// What would keep its steps from being loaded, if it was built or edited and then saved.
+    /// The problems that would keep this program from being loaded again, if it was saved as a case file.
     pub fn problems(&self) -> Vec<Problem> {
         let mut problems = names::unbound(&self.file());
         let mut steps = Checker { pointer: "/steps".to_owned(), problems: &mut problems };

@@ -1,4 +1,6 @@
-//! Expands a case file with a `datasets` field into one case per dataset.
+//! Expands a case file with a `datasets` field into one case per *dataset*: items and writes generated from a seed.
+//!
+//! For example, `"datasets": [{"kind": "text"}, {"kind": "numbers"}]` gives the cases `<id>-text` and `<id>-numbers`.
 
 use std::collections::BTreeSet;
 

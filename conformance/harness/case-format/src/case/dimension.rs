@@ -1,7 +1,9 @@
-//! The fields `dimension` and `replaces`, which only data cases of the catalogue have.
+//! The fields `dimension` and `replaces`, which only the built-in *data cases* have. A data case (`data-*`) writes
+//! items, and checks them after a *recovery path*: a backup, a restore, an export or an import.
 //!
-//! A *dimension* is what a case varies on its recovery path, such as the keys or the volume. A report names it if that
-//! case could not be judged. A case *replaces* those that a short run may leave out once it has found every item right.
+//! A *dimension* is the aspect that a case stresses, such as unusual keys or many items. If the case could not be
+//! judged, a report says so, as in "not judged: edge-case keys". A case *replaces* the cases that a short run may skip
+//! once this case has found every item right.
 
 use std::collections::BTreeMap;
 
@@ -22,7 +24,7 @@ use crate::program::{Action, Program, flattened};
 pub(super) const REPLACES: &str = "replaces";
 /// The JSON field with the [`Dimension`] of a case.
 pub(super) const DIMENSION: &str = "dimension";
-/// So many items fill more than any page, batch or buffer.
+/// This many items exceed any page, batch or buffer.
 const MANY_ITEMS_MIN: u64 = 10_000;
 
 /// A respect in which a path can be wrong. The simplest comes first.
@@ -73,21 +75,22 @@ impl Dimension {
         }
     }
 
-    /// Whether its fixed scenarios come after the first ones of their path.
+    /// Whether the fixed scenarios (cases with literal steps) of this dimension come after the basic ones of their
+    /// path.
     pub fn is_further(self) -> bool {
         !matches!(self, Self::Writes | Self::Age)
     }
 
-    /// What a case varies on one of its paths: what it says, or else what its generated data is about.
+    /// The dimension of a case on one recovery path: the declared one, or else one derived from its generated data.
     pub fn of(case: &Case, path: RecoveryPath) -> Option<Self> {
-        let is_told = case.dimension.is_some();
-        if is_told || !case.kind().is_data_case() || !case.has_generated_data() {
+        let is_declared = case.dimension.is_some();
+        if is_declared || !case.kind().is_data_case() || !case.has_generated_data() {
             return case.dimension();
         }
         if !case.datasets().iter().any(has_many_items) {
             return Some(Self::Values);
         }
-        // Items that were written before recovery was on say nothing about the volume of the log.
+        // Items that were written before point-in-time recovery was enabled do not test a long change log.
         let uses_log = !matches!(path, RecoveryPath::Backup | RecoveryPath::Import);
         (!uses_log || logs_its_writes(case)).then_some(Self::Volume)
     }
@@ -98,7 +101,7 @@ fn has_many_items(dataset: &Dataset) -> bool {
     dataset.kind() == Kind::Many && count.is_none_or(|it| it >= MANY_ITEMS_MIN)
 }
 
-/// Whether recovery is on before the first generated write.
+/// Whether point-in-time recovery is enabled before the first generated write.
 fn logs_its_writes(program: &Program) -> bool {
     let steps = flattened(&program.steps).into_iter();
     let mut early = steps.take_while(|it| !matches!(it, Action::Round(_)));
@@ -106,26 +109,26 @@ fn logs_its_writes(program: &Program) -> bool {
 }
 
 impl Case {
-    /// What the case says that it varies. A fixed scenario about one option of a path, such as a filter, says nothing.
+    /// The dimension that the case declares. A fixed scenario about one option, such as a filter, declares none.
     pub fn dimension(&self) -> Option<Dimension> {
         self.dimension.flatten().filter(|_| self.kind().is_data_case())
     }
 
-    /// The ids of the cases that show nothing more, once this one and all others that name them have found every item
-    /// right.
+    /// The ids of the cases that may be skipped once this case, and every other case that replaces them, has found
+    /// every item right.
     pub fn replaces(&self) -> impl Iterator<Item = &str> {
         let ids = self.replaces.iter().map(String::as_str);
         ids.filter(|_| self.kind().is_data_case())
     }
 
-    /// Whether one table of this case serves several paths, for each of which it counts.
+    /// Whether the case tests several recovery paths on one table. It then counts for each of those paths.
     pub fn has_shared_table(&self) -> bool {
         self.kind().is_data_case() && self.id.contains("/shared-table")
     }
 }
 
 impl Corpus {
-    /// For each replaced case, those that replace it together.
+    /// Case id -> the ids of the cases that together replace it.
     pub fn replacements(&self) -> BTreeMap<String, Vec<String>> {
         let mut all = BTreeMap::<_, Vec<_>>::new();
         for case in &self.cases {

@@ -1,4 +1,5 @@
-//! Expands a case file with an `expressions` field into one case for each place that takes that kind of expression.
+//! Expands a case file with an `expressions` field into generated cases: one for each place in the API that accepts
+//! that kind of expression. The steps come from the grammars in [`lookback_traffic::expressions`].
 
 use lookback_traffic::expressions;
 use serde_json::{Map, Value, json};

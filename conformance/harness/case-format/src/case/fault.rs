@@ -1,7 +1,7 @@
-//! Faults in a case: the field `fault` of a call, and the step `$restart`.
+//! Injected faults in a case: the field `fault` of a call, such as `"fault": "lost-response"`, and the step `$restart`.
 //!
-//! A client deals with a fault as real ones do: it tries again until it has an answer. So after its step, a correct
-//! service is in the same state as without the fault, and no other step needs to know of it.
+//! The runner handles a fault as a real client does: it retries until it has a response. So after the step, a correct
+//! service is in the same state as without the fault, and no other step needs to know of the fault.
 
 use lookback_client::Operation::{
     self, BatchWriteItem, CreateBackup, CreateTable, DeleteBackup, DeleteItem, DeleteTable, ExportTableToPointInTime,
@@ -18,16 +18,16 @@ use serde_json::Value;
 use super::CallStep;
 use super::walk::{Problem, deserialize_at};
 
-/// The field of a step.
+/// The name of the JSON field in a step.
 pub(crate) const FAULT: &str = "fault";
 /// The call that only stops and starts the service.
 pub const RESTART: Operation = Operation::Other("$restart");
-/// An import of so many lines lasts long enough to be seen at work, so its restart waits for that. Any other comes at
-/// once.
+/// An import of this many lines lasts long enough for its progress to be seen, so the restart waits for some progress.
+/// A smaller import is interrupted at once.
 const LARGE_IMPORT_LINES: usize = 1_000;
 
-/// How many items of a source with so many lines are processed before the restart. At the first item, a service has
-/// next to no unfinished work to store. Near the last, the import may end while the service is still stopping.
+/// How many items an import of `line_count` lines should process before the restart. At the first item, a service has
+/// almost no unfinished work to store. Near the last, the import may end while the service is still stopping.
 pub fn items_before_restart(line_count: usize) -> usize {
     match line_count {
         LARGE_IMPORT_LINES.. => line_count / 5,
@@ -93,7 +93,7 @@ pub fn errors_of_repetition(operation: Operation) -> &'static [&'static str] {
     }
 }
 
-/// The errors with which a retry has to wait for an earlier copy of its request.
+/// The errors which say that an earlier copy of the request is still in progress, so that the retry has to wait.
 pub fn errors_of_overlap(operation: Operation) -> &'static [&'static str] {
     match operation {
         CreateBackup => &["TableInUseException", "BackupInUseException"],
@@ -126,7 +126,8 @@ impl Fault {
         }
     }
 
-    /// Whether it is known what a call leaves behind after this fault.
+    /// Whether this fault may be injected into the call. It may only if the state after the retry is predictable: a
+    /// repeated PutItem is harmless, but a repeated conditional PutItem may be rejected.
     pub fn fits(self, step: &CallStep) -> bool {
         let (operation, input) = (step.call, &step.input);
         if step.expects_error() || step.observe || step.raw.is_some() || step.caller.is_some() {
@@ -140,7 +141,7 @@ impl Fault {
             (Self::CleanStop | Self::Kill, _) => is_job || operation == RESTART,
             (Self::LostRequest, _) => !operation.name().starts_with('$'),
             _ if let Some(token) = token_field(operation) => input.get(token).is_some(),
-            // A copy that nobody waits for may arrive after the next write or setting.
+            // The abandoned request may take effect late, and would then overwrite a later write or setting.
             (Self::Disconnect, _) => is_job || operation == DeleteBackup,
             (_, PutItem | DeleteItem | BatchWriteItem) => !is_conditional(input),
             (_, UpdateContinuousBackups) => true,

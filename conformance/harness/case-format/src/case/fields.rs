@@ -67,7 +67,8 @@ pub(super) struct CaseFields {
     found: Option<Found>,
 }
 
-/// The case that a file stands for, once its generators are expanded. Only its types are checked.
+/// Builds the case from a file whose `story`, `expressions`, `datasets` and `$history` are already expanded. Only the
+/// types are checked here; [`super::check`] does the rest.
 pub(super) fn case_of(id: String, source: Value) -> Result<Case, Problem> {
     let fields = read_fields(&source)?;
     let kind = ProgramKind::of_id(&id);
@@ -120,8 +121,8 @@ fn read_fields(value: &Value) -> Result<CaseFields, Problem> {
         let help = "write the steps in order";
         return Err(Problem::new("/steps", "`steps` is a list", help));
     };
-    // Steps are read one by one, so that an error can point into them. The fields that name steps by their position go
-    // into the program.
+    // Steps are read one by one, so that an error can point into them. `fixed::FIELDS` are left out, because `case_of`
+    // reads them straight into the program.
     let mut without_steps = json!({ "steps": [] });
     for (name, value) in fields {
         if name != "steps" && !fixed::FIELDS.contains(&name.as_str()) {

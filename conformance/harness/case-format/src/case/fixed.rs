@@ -1,4 +1,7 @@
-//! Expands a case file that names a fixed scenario in its field `story`: the steps come from `corpus/stories/`.
+//! Expands a case file that names a *fixed scenario* in its field `story`. A fixed scenario is a program that was
+//! generated once, and is stored with literal steps and items in `corpus/stories/`.
+//!
+//! This module also defines the fields that such programs share with randomly generated ones.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -16,13 +19,13 @@ use crate::corpus::Source;
 pub(super) const FIELD: &str = "story";
 /// `"are": [{"$itself": true}]` compares a table or an index with the Scan of that table.
 pub const ITSELF: &str = "$itself";
-/// The field of a case that says, for the position of a call, how many of the writes after it overlap with it.
+/// A field of a case. `"meanwhile": {"4": 2}` means that another client sends steps 5 and 6 while step 4 waits for its
+/// response.
 pub const MEANWHILE: &str = "meanwhile";
-/// The field of a case that says, for the position of a call, how many of the writes after it are sent at the same
-/// time.
+/// A field of a case. `"together": {"4": 2}` means that steps 4, 5 and 6 are sent at the same time.
 const TOGETHER: &str = "together";
-/// The field of a case whose writes only prepare recoveries, so that plain writes may replace one that the service
-/// lacks.
+/// A field of a case. If true, the writes only prepare the data for a backup, restore or export, so the runner may take
+/// a *detour*: it replaces a write that the service does not offer with PutItem and DeleteItem.
 pub const DETOURS: &str = "detours";
 
 /// The text of each fixed scenario, by its name. A name means the same in every corpus, so these are the built-in ones.
@@ -35,7 +38,7 @@ static SCENARIOS: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
     named.collect()
 });
 
-/// The fields of a fixed scenario's case, without those that describe it.
+/// The fields, such as `steps`, that the file of the named scenario contributes to its case.
 fn fields_of(name: &Value) -> Result<Map<String, Value>, Problem> {
     let Some((name, text)) = name.as_str().and_then(|it| SCENARIOS.get_key_value(it)) else {
         return Err(Problem::new("/story", format!("there is no story {name}"), "name a file of corpus/stories"));

@@ -1,4 +1,5 @@
-//! The field `found`, in which `explore` notes what a saved case stands for.
+//! The field `found` of a case file. When `explore` (the random search) finds a failure, it saves the program as a
+//! case, and notes here which failure the case reproduces and under which circumstances.
 
 use std::sync::Arc;
 
@@ -48,7 +49,7 @@ pub struct Found {
 }
 
 impl Found {
-    /// Of a case that is not shrunk yet.
+    /// The metadata of a case that has not been shrunk yet.
     pub fn new(cause: String, tier: Tier) -> Self {
         Self {
             causes: vec![cause],
@@ -64,7 +65,7 @@ impl Found {
         }
     }
 
-    /// Keeps the time of day and the company of a program that is saved.
+    /// Stores the time of day of the saved program, and the earlier and concurrent programs that its failure needs.
     pub fn keep(&mut self, circumstances: &Circumstances) {
         self.time_of_day_s = circumstances.time_of_day_s;
         self.beside.clear();

@@ -1,5 +1,9 @@
 //! Generated data in steps: the call `$write`, and `{"$data": ...}` in place of a list of items.
 //!
+//! A *dataset* describes items and writes that are generated from a seed. `$write` sends its next *round* (batch of
+//! writes), and can bind the resulting dataset to a variable. A later step then expects the items of that dataset with
+//! `"are": [{"$data": "${variable}"}]`.
+//!
 //! The `data` fields hold a dataset as untyped JSON, because it may be a variable that is bound only when the step
 //! runs.
 
@@ -19,7 +23,7 @@ use crate::program::Action;
 
 /// The pseudo-operation that, as the `call` of a step, sends a dataset's next batch of writes.
 pub const WRITE: Operation = Operation::Other("$write");
-/// The pseudo-operation that sends every documented rate in full.
+/// The pseudo-operation that calls the backup operations at their documented rate limits (see [`super::rates`]).
 pub const RATES: Operation = Operation::Other("$rates");
 /// The pseudo-operation that exceeds a documented rate.
 pub const BURST: Operation = Operation::Other("$burst");
@@ -173,13 +177,13 @@ pub(super) fn check_data_use(pointer: &str, step: &Action) -> Result<(), Problem
     }
 }
 
-/// Rejects generated data in the `lists` of a step, unless it is in the one that is compared `exactly`.
+/// Rejects `$data` in any of the `lists` of a step, unless it is in `exact_list`, the list that must match completely.
 fn check_whole<'a>(
     pointer: &str,
     mut lists: impl Iterator<Item = &'a Vec<Value>>,
-    exactly: Option<&Vec<Value>>,
+    exact_list: Option<&Vec<Value>>,
 ) -> Result<(), Problem> {
-    if lists.any(|it| data_reference(Some(it)).is_some()) && data_reference(exactly).is_none() {
+    if lists.any(|it| data_reference(Some(it)).is_some()) && data_reference(exact_list).is_none() {
         let message = "generated data is compared as a whole";
         let help = "use either `are` or `changes`, without `contain`, `lack` and `index`";
         return Err(Problem::new(pointer, message, help));

@@ -1,4 +1,5 @@
-//! Lints that need the whole corpus.
+//! Lints that need the whole corpus: the cases, the *clauses* (rules of DynamoDB) that they test, and the *records*
+//! (observations of DynamoDB) that they cite.
 
 use std::collections::BTreeSet;
 

@@ -106,7 +106,7 @@ fn expand(mut file: Value) -> Result<Vec<(String, Value)>, Problem> {
     Ok(vec![(String::new(), file)])
 }
 
-/// The case of a file that Lookback has made itself.
+/// Validates a case that Lookback has built in memory. The JSON must need no expansion.
 pub fn of_file(id: &str, file: Value) -> Result<Case, Problem> {
     validated_case(id.to_owned(), file, Validation::Full)
 }

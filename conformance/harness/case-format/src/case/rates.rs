@@ -1,4 +1,7 @@
-//! The patterns of calls that a step `$rates` sends.
+//! The traffic that a `$rates` step sends, to test that a service does not throttle below the documented rate limits.
+//!
+//! A [`RatePattern`] is a list of [`Beat`]s, and a beat is a group of calls that are sent together. For example, the
+//! default pattern sends a fifth of each operation's limit per second every 200 ms, for five seconds.
 
 use lookback_client::Operation::{
     self, CreateBackup, DeleteBackup, DescribeBackup, DescribeContinuousBackups, GetItem, ListBackups,
@@ -11,15 +14,15 @@ use serde_json::{Value, json};
 use super::generated::{BURST, RATES};
 use crate::program::{Action, Call, Program};
 
-/// The operations whose rates are judged. Others are only sent beside them.
+/// The operations whose rate limits are tested. Other operations are sent only as background load.
 pub const LIMITED: [Operation; 6] =
     [CreateBackup, DeleteBackup, DescribeBackup, ListBackups, RestoreTableFromBackup, DescribeContinuousBackups];
-/// The pause before a pattern and after an excess, in which a service forgets the calls so far, in seconds.
+/// The pause before a pattern and after exceeding a limit, in seconds. It lets the service's rate limiter recover.
 pub const QUIET_S: f64 = 2.0;
 
 const PATTERNS: &str = "patterns";
-/// A limiter's bucket starts with a second's calls, so only time shows that it is refilled too slowly. Over five
-/// seconds, one that refills at less than four fifths of the documented rate runs empty.
+/// How long the full rate is sent. A token bucket starts with a second's worth of calls, so a slow refill shows only
+/// over time: in five seconds, a bucket that refills at less than four fifths of the documented rate runs empty.
 const FULL_RATE_S: u16 = 5;
 const BEATS_PER_SECOND: u16 = 5;
 
@@ -34,13 +37,13 @@ pub struct RatePattern {
     pub beats: Vec<Beat>,
 }
 
-/// Calls that are sent at one time. They wait if the calls before them have left no room within their rates.
+/// Calls that are sent together. They are delayed if, with the calls before them, they would exceed a rate limit.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Beat {
-    /// The least time since the beat before it began.
+    /// The minimum time since the start of the previous beat.
     pub after_ms: u32,
-    /// How often it is sent, each time after that pause.
+    /// How often the beat is sent, each time after `after_ms`.
     pub rounds: u16,
     /// Whether each call waits for the response to the one before it.
     pub is_in_a_row: bool,
@@ -98,8 +101,8 @@ impl Beat {
 }
 
 impl RatePattern {
-    /// Every documented rate in full and evenly, beside reads of items: a service may count every request towards one
-    /// limit.
+    /// Calls each limited operation evenly at its full documented rate. GetItem calls are mixed in, to expose a service
+    /// that counts every request towards one shared limit.
     pub fn of_full_rates(table: &Value, arn: &Value) -> Self {
         let calls = LIMITED.into_iter().chain([GetItem]).map(|operation| {
             let count = judged_rate(operation).unwrap_or(10) / BEATS_PER_SECOND;
@@ -127,7 +130,7 @@ impl RatePattern {
         Action::Call(Call::new(RATES, json!({ PATTERNS: patterns })))
     }
 
-    /// How long it waits on a real clock, if its own pauses keep it within the rates.
+    /// The total of the pattern's pauses, assuming that no beat has to be delayed.
     pub fn waits_s(&self) -> f64 {
         let pauses_ms = (self.beats.iter()).map(|it| f64::from(it.after_ms) * f64::from(it.rounds));
         QUIET_S + pauses_ms.sum::<f64>() / 1e3
@@ -142,7 +145,7 @@ impl RatePattern {
     }
 }
 
-/// Whether a program sends whole rates, which leaves no room for the calls of others.
+/// Whether a program uses up a rate limit, so that programs which run at the same time would be throttled.
 pub fn sends_load(program: &Program) -> bool {
     tests_full_rates(program) || program.has_call(BURST)
 }
@@ -151,7 +154,7 @@ pub fn tests_full_rates(program: &Program) -> bool {
     program.has_call(RATES)
 }
 
-/// How long the patterns that a step spells out wait.
+/// The total of the pauses in the explicit patterns of a `$rates` call; 0 for any other call.
 pub fn waits_s(call: &Call) -> f64 {
     let input = (call.call == RATES).then_some(&call.input);
     let patterns = input.and_then(|it| RatePattern::of_input(it)?.ok());

@@ -211,7 +211,7 @@ pub struct ItemsStep {
 }
 
 impl ItemsStep {
-    /// Whether the table is compared with its own Scan.
+    /// Whether `are` is `[{"$itself": true}]`: reads by key or through an index are compared with a Scan of the table.
     pub fn is_of_itself(&self) -> bool {
         matches!(self.are.as_deref(), Some([only]) if only.get(super::ITSELF).is_some())
     }

@@ -1,8 +1,9 @@
-//! What a report or a listing needs to know of the cases that it does not run, so that they need not be generated.
+//! A precomputed summary of each built-in case, so that a report or a listing can name cases without the cost of
+//! expanding and parsing them.
 //!
-//! The index is a cache. An entry counts only for the exact text that it was made from, so a new or edited file is
-//! loaded and validated without it. Entries also depend on the generators, so a program always uses its built-in index,
-//! which a test checks.
+//! The index is a cache. An entry is valid only for the exact file text that it was made from, so a new or edited file
+//! is loaded and validated in full. Entries also depend on the code that expands files, so Lookback always uses the
+//! index that is built into it, which a test checks.
 
 use std::collections::BTreeMap;
 
@@ -19,11 +20,11 @@ pub struct CaseSummary {
     pub title: String,
     /// The first of its clauses.
     pub clause: String,
-    /// The level that cannot be reached without it.
+    /// The conformance level that a service cannot reach without passing this case.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub level: Option<String>,
-    /// The rows of the table of paths that it decides, each with what it varies there. No path stands for "several
-    /// paths".
+    /// The recovery paths (backup, export and so on) whose row in the report this case decides, each with the aspect
+    /// that the case stresses there. A path of `None` is the row "several paths".
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub paths: Vec<(Option<RecoveryPath>, Option<Dimension>)>,
     /// See [`crate::case::Case::replaces`].

@@ -20,14 +20,14 @@ pub struct Record {
     pub date: Option<String>,
     /// Why no case can cite it yet.
     pub later: Option<String>,
-    /// Why the model does not answer as it says, in whole or in part.
+    /// Why the reference model deviates from this record, in whole or in part.
     pub not_followed: Option<String>,
     /// The id of the record that says otherwise, and that the model follows.
     pub contradicted_by: Option<String>,
 }
 
 impl Record {
-    /// Whether the model answers as it says, with typical choices and the observed limits.
+    /// Whether the reference model behaves as recorded, with its `typical` choices and the observed limits.
     pub fn is_followed(&self) -> bool {
         self.not_followed.is_none() && self.contradicted_by.is_none()
     }

@@ -12,7 +12,7 @@ use super::built_in::FOLDERS;
 
 const OPTION: &str = "--corpus";
 
-/// What the build script has made of each of [`FOLDERS`].
+/// Each of [`FOLDERS`] as gzipped JSON, written by the build script.
 const PACKED: &[&[u8]] = include!(concat!(env!("OUT_DIR"), "/packed.rs"));
 
 /// The embedded files of the folder that `path` begins with, by their path relative to `corpus/`.

@@ -1,4 +1,7 @@
-//! The members and errors that the API model declares, from `corpus/api/shapes.json` and `errors.json`.
+//! The members (fields) and errors that DynamoDB's API model declares, from `corpus/api/shapes.json` and `errors.json`.
+//!
+//! A *shape* is a type of that model. The *path* of a member is like a JSON pointer without list indices and map keys:
+//! the pointer `/BackupSummaries/3/BackupArn` has the path `BackupSummaries/BackupArn`.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -17,7 +20,7 @@ static ERRORS: LazyLock<Errors> = LazyLock::new(|| {
 
 #[derive(Deserialize)]
 struct Errors {
-    /// Those that any operation may return.
+    /// The errors that any operation may return.
     common: Vec<String>,
     /// The paths in the body of an error, besides its type and its message.
     members: BTreeMap<String, Vec<String>>,
@@ -28,7 +31,7 @@ pub(super) fn shapes_of(operation: Operation) -> Option<&'static ApiOperation> {
     shape::api().ok()?.operations.get(operation.name())
 }
 
-/// Whether an operation reads or writes items, as those do that consume capacity.
+/// Whether an operation reads or writes items, which is recognised by its option `ReturnConsumedCapacity`.
 pub(super) fn is_about_items(operation: Operation) -> bool {
     let mut members = shapes_of(operation).into_iter().flat_map(|it| members(&it.input, ""));
     members.any(|it| it.path == "ReturnConsumedCapacity")
@@ -105,7 +108,7 @@ pub(super) fn path_in_response(operation: Operation, pointer: &str) -> Option<St
     in_output.or_else(|| path_in_error(operation, segments()))
 }
 
-/// Whether the API declares a number at this pointer into a response. A time is none.
+/// Whether the API declares a number at this pointer into a response. Timestamps do not count.
 pub fn is_number(operation: Operation, pointer: &str) -> bool {
     let output = shapes_of(operation).and_then(|it| it.output.as_deref());
     let member = output.and_then(|it| follow(it, pointer.split('/').skip(1)));

@@ -1,8 +1,9 @@
-//! The response to UpdateTable or DeleteTable may show a setting as it was before, or as it will be. The section
-//! `changes` of `corpus/api/fields.txt`, which is loaded as `TABLE`, lists those settings.
+//! Tolerates the intermediate states in the response to UpdateTable or DeleteTable.
 //!
-//! The model's response is first made to agree with the service's wherever that shows such a state. Whatever still
-//! differs is wrong, and is compared like any other description of a table.
+//! For example, after an UpdateTable that raises the read capacity from 5 to 10, the response may show either 5 or 10.
+//! The section `changes` of `corpus/api/fields.txt` lists such settings. Wherever the service shows an allowed state,
+//! the expected response (the reference model's) is edited to show the same. Whatever still differs is wrong, and is
+//! found by the ordinary comparison.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +14,7 @@ use serde_json::{Map, Value, json};
 use super::api::joined;
 use super::table::{Change, State, TABLE};
 
-/// What a setting or an index says while it changes, for as long as the service likes.
+/// The statuses of a setting or an index that is changing. A service may show them for any length of time.
 const STATUSES_OF_CHANGE: [&str; 5] = ["CREATING", "UPDATING", "DELETING", "ENABLING", "DISABLING"];
 const DEFAULT_TABLE_CLASS: &str = "STANDARD";
 /// What OnDemandThroughput says in place of a maximum.
@@ -73,10 +74,10 @@ fn nearest(name: &str, allowed: &[Option<&Value>], shown: Option<&Value>) -> Opt
         }
         return present.first().copied().cloned();
     };
-    // The model has already finished an earlier deletion of this index.
-    let is_leaving = present.is_empty() && shown.is("IndexStatus", "DELETING");
+    // The service is still deleting an index whose earlier deletion the model has already finished.
+    let is_being_deleted = present.is_empty() && shown.is("IndexStatus", "DELETING");
     let is_allowed = present.iter().any(|it| is_equal(it, shown));
-    if is_allowed || is_leaving || is_changing(name, shown) {
+    if is_allowed || is_being_deleted || is_changing(name, shown) {
         return Some(shown.clone());
     }
     if may_be_absent && says_nothing(name, shown) {
@@ -140,8 +141,8 @@ fn is_changing(name: &str, value: &Value) -> bool {
     STATUSES_OF_CHANGE.iter().any(|it| status == it)
 }
 
-/// Whether a member says no more than its absence. A value without a name, such as a whole description, always says
-/// something.
+/// Whether a value is equivalent to an absent member, such as an empty list or a disabled setting. A value with an
+/// empty `name`, such as a whole description, never is.
 pub fn says_nothing(name: &str, value: &Value) -> bool {
     let is_off = |it: &Value| *it == false || it == "DISABLED";
     match value {

@@ -1,9 +1,14 @@
-//! Chooses the rule that a failure report or a test cites for a finding: the one that its assertion carries, that of
-//! the row of what differs, or none.
+//! Chooses the rule (a clause id, such as ITEM-024) that a failure report or a generated test cites for a *finding*,
+//! that is, for one difference from what a case expects.
 //!
-//! Wrong items are no fault of one member. They break the rule of the recovery path that is blamed, of the option by
-//! which a read selects them, or of the write that has stored them. Which options and writes matter is known only once
-//! a case has been shrunk, since the failure then needs all that is left.
+//! If the failed expectation names a rule, that rule is usually cited. Otherwise the rule comes from the row of the
+//! wrong field or error in `corpus/api/fields.txt`, if there is one.
+//!
+//! Wrong items have no such row. They break the rule of the blamed *recovery path* (a backup, restore, export or
+//! import), of the read *option* (optional request field) that selects them, or of the write that stored them. For
+//! example, if a Query with a FilterExpression returns wrong items, the filter's rule is cited. Which options and
+//! writes matter is certain only in a *minimal* case, one that was shrunk until the failure needs every call that is
+//! left.
 
 use lookback_client::Operation;
 use lookback_findings::finding::{
@@ -93,9 +98,9 @@ impl NeededCall<'_> {
 
 /// The rule that a finding breaks, in a case that was not shrunk.
 ///
-/// The description of a table has other rules if the table was restored, and the items of an export have another if it
-/// is of an earlier time. A finding says neither, nor whether its table has a time to live, nor which option has got a
-/// valid request rejected. `case_rules` are those that the case is about, and only choose between those rows.
+/// Some rules apply only in a context that the finding does not show: the table was restored, the export is of an
+/// earlier time, the table has a time to live, or a certain option got a valid request rejected. Such a rule is cited
+/// only if it is among `case_rules`, the rules that the case is about.
 pub fn rule_of_finding<'f>(finding: &'f Finding, case_rules: &[&str]) -> Option<&'f str> {
     let citation = Citation::new(finding, &[]);
     let of_restored_table = citation.rule_of_restored_table();
@@ -109,7 +114,7 @@ pub fn rule_of_finding<'f>(finding: &'f Finding, case_rules: &[&str]) -> Option<
     citation.own_rule().or(special_rules.find(|it| case_rules.contains(it))).or_else(|| citation.rule())
 }
 
-/// The rule that a finding breaks, in a case that needs all these calls to fail.
+/// The rule that a finding breaks, in a minimal case with these `calls`.
 pub fn rule_of_shrunk<'f>(finding: &'f Finding, calls: &[NeededCall<'_>]) -> Option<&'f str> {
     let citation = Citation::new(finding, calls);
     let restores = [Operation::RestoreTableFromBackup, Operation::RestoreTableToPointInTime];
@@ -162,9 +167,11 @@ impl<'f, 'c> Citation<'f, 'c> {
         self.needed.iter().any(|it| it.is(operation))
     }
 
-    /// The rule of a finding that has a clause of its own. That of a relation is about a whole response, so the row of
-    /// the wrong member says more. DescribeTable has two rows for a member, and only the relation knows whether its
-    /// table was restored.
+    /// The rule that the finding itself carries, if any.
+    ///
+    /// A *relation* (`corpus/api/relations.json`) demands that a response repeats fields of earlier calls. Its rule
+    /// covers a whole response, so the row of the wrong field is preferred. DescribeTable is the exception: it has two
+    /// rows for each field, and only the relation knows whether the table was restored.
     fn own_rule(&self) -> Option<&'f str> {
         let finding = self.finding;
         if finding.is_broken_relation()
@@ -177,7 +184,8 @@ impl<'f, 'c> Citation<'f, 'c> {
         finding.clause.as_deref().or(self.rule_of_assertion())
     }
 
-    /// If a request was rightly rejected, but with another error, the rule about that error says more.
+    /// The rule that the step's expectation checks, unless a more specific rule exists: that of a harm such as a crash,
+    /// or that of the expected error if the request was rejected with another error.
     fn rule_of_assertion(&self) -> Option<&'f str> {
         let finding = self.finding;
         let is_rejected = finding.got.reply().is_some_and(|it| it.status == 400);
@@ -186,6 +194,7 @@ impl<'f, 'c> Citation<'f, 'c> {
         finding.asserted.as_deref().filter(|_| !is_explained)
     }
 
+    /// The rule that follows from what differs, ignoring any rule that the finding carries.
     fn rule(&self) -> Option<&'static str> {
         let finding = self.finding;
         if let Some(harm) = finding.harm() {
@@ -207,7 +216,7 @@ impl<'f, 'c> Citation<'f, 'c> {
         }
     }
 
-    /// Whether a read has returned wrong items. Those in the response to a write have a row of their own.
+    /// Whether the table's stored items are wrong. Items in the response to a write have a row of their own.
     fn has_wrong_stored_items(&self) -> bool {
         let is_read = match self.finding.step.kind {
             StepKind::Items { .. } => true,
@@ -216,7 +225,7 @@ impl<'f, 'c> Citation<'f, 'c> {
         self.finding.shows_wrong_items() && (is_read || self.finding.blamed.is_live_table())
     }
 
-    /// The path that has returned wrong items, or whose job has failed.
+    /// The recovery path that has returned wrong items, or whose job has failed.
     fn path_of_wrong_items(&self) -> Option<RecoveryPath> {
         let finding = self.finding;
         // A failed import may first show in another field than its status, such as ErrorCount.
@@ -253,7 +262,8 @@ impl<'f, 'c> Citation<'f, 'c> {
         }
     }
 
-    /// The rule of an option that the failure needs in the request which has started a recovery.
+    /// The rule of an option, such as `ExportTime`, that the minimal case keeps in its restore, export or import
+    /// request.
     fn rule_of_content_option(&self, path: RecoveryPath) -> Option<&'static str> {
         let start = match path {
             RecoveryPath::Backup | RecoveryPath::SystemBackup => return None,
@@ -269,7 +279,7 @@ impl<'f, 'c> Citation<'f, 'c> {
         Some(option.row.clause)
     }
 
-    /// The rule of the most specific of some options. Unless the failure needs them all, they have to agree on it.
+    /// The rule of the most specific option in a minimal case. In any other case, the rule that all options share.
     fn rule_of_options(&self, options: &[&Placed]) -> Option<&'static str> {
         if self.is_minimal() {
             return Some(options.last()?.row.clause);
@@ -277,6 +287,7 @@ impl<'f, 'c> Citation<'f, 'c> {
         shared_rule(options)
     }
 
+    /// The rule for wrong items in the table that clients write to, as opposed to a restored copy or an export.
     fn rule_of_live_items(&self) -> Option<&'static str> {
         let is_of_read = self.finding.is_of_call() && self.finding.blamed == Blamed::Step;
         let mut options = Vec::new();
@@ -296,7 +307,7 @@ impl<'f, 'c> Citation<'f, 'c> {
         if let Some(rule) = last_first.find_map(Self::rule_of_write) {
             return Some(rule);
         }
-        // A Scan is how a case looks at a table, so the fault is as likely in the write.
+        // Cases inspect every table with a Scan, so wrong items there are as likely to be the fault of the write.
         if is_of_read && self.operation != Operation::Scan {
             return Some(table::rows_of(Topic::Response, self.operation).first()?.row.clause);
         }
@@ -309,7 +320,7 @@ impl<'f, 'c> Citation<'f, 'c> {
             return None;
         }
         let mut options = deciding_options(call.operation, call.request);
-        // The rule of that option is its grammar, which a write that was accepted has not broken.
+        // The rule of UpdateExpression is about its grammar, which an accepted write has not broken.
         options.retain(|it| it.path != "UpdateExpression");
         match options.last() {
             Some(option) => Some(option.row.clause),
@@ -318,6 +329,7 @@ impl<'f, 'c> Citation<'f, 'c> {
         }
     }
 
+    /// The rule for a wrong HTTP status or a wrong error type.
     fn rule_of_outcome(&self) -> Option<&'static str> {
         let is_transaction = self.operation == Operation::TransactWriteItems;
         let rejected = |code: ErrorCode| AnswerKind::Rejected(code.name());
@@ -341,7 +353,7 @@ impl<'f, 'c> Citation<'f, 'c> {
         {
             return Some(rule);
         }
-        // The option that has the condition says when it holds.
+        // A wrongly evaluated condition in the legacy parameter `Expected` breaks the rule of that parameter.
         let failed_condition = rejected(ErrorCode::ConditionalCheckFailedException);
         if (expected, found) == (failed_condition, AnswerKind::Accepted) && self.request.get("Expected").is_some() {
             return rule_of_request(self.operation, "Expected");
@@ -358,8 +370,9 @@ impl<'f, 'c> Citation<'f, 'c> {
 
     /// The rule that a valid request breaks if its error is not about any of its options.
     ///
-    /// A check may keep an option only because it expects something of the response, so a minimal case does not show
-    /// that an option is to blame. Requests about items are shrunk without their expectations.
+    /// The shrinker may keep an option only because the step's expected response depends on it, so even a minimal case
+    /// does not prove that the option is to blame. Requests about items are exempt: they are shrunk without their
+    /// expectations.
     fn rule_of_failed_operation(&self, found: AnswerKind<'_>) -> Option<&'static str> {
         let uses_backup = USES_OF_BACKUPS.contains(&self.operation);
         let is_not_found = matches!(found, AnswerKind::Rejected(it) if it.ends_with("NotFoundException"));
@@ -382,7 +395,7 @@ impl<'f, 'c> Citation<'f, 'c> {
 
     fn rule_of_member(&self) -> Option<&'static str> {
         let mut pointer = self.finding.narrowed().pointer()?.to_owned();
-        // A step that follows pages compares the list that it has collected, which is the first row of each listing.
+        // A `pages` step compares only the concatenated list. That list is the first row of each listing operation.
         if matches!(self.finding.step.kind, StepKind::Pages(_)) {
             let list = table::rows_of(Topic::Response, self.operation).first()?;
             pointer = format!("/{}{pointer}", list.path);

@@ -1,14 +1,17 @@
-//! Chooses the row of the table for a difference between the expected response and that of a service.
+//! Chooses the row of `corpus/api/fields.txt` that judges a difference between the expected response and a service's.
+//! The row gives a [`RowRuling`]: the rule that is broken, or a *tolerance* (the reason why the difference is allowed).
+//! A *member* is a field, an *option* is an optional member of a request, and a *flaw* is what makes a request invalid.
 //!
 //! | what differs | its row |
 //! | --- | --- |
 //! | a member of the response | that of the member |
 //! | the service rejects a valid request | that of the request's most specific option, or else of the operation |
-//! | the service accepts an invalid request | that of the request's fault, or else of the member that it must lie in |
+//! | the service accepts an invalid request | that of the request's flaw, or else of the member that must be invalid |
 //! | any other error is missing, or is replaced | that of the expected error |
-//! | the message of an error | a tolerance, unless the row of the error has a record for it |
+//! | the message of an error | a tolerance, unless the row of the error cites an observed message |
 //!
-//! The section `tolerances` allows single pairs of outcomes before that. Nothing excuses a server error.
+//! The file's section `tolerances` is consulted first. It allows specific pairs of expected and actual outcomes, but
+//! never a server error.
 
 use lookback_client::Operation;
 use lookback_findings::json::Json;
@@ -32,7 +35,7 @@ const MAY_BE_MISSING: &str = "No document demands the member here.";
 /// The rule by which the ARN of a table may stand for its name.
 const ARN_AS_NAME: &str = "VALIDATION-004";
 
-/// The members that a table judges by its key schema. A request about one item has one of them.
+/// The members that are validated against the table's key schema. A request about one item has one of them.
 const KEYED_MEMBERS: [&str; 2] = ["Item", "Key"];
 
 /// How a service has answered.
@@ -77,7 +80,7 @@ fn documented_member(operation: Operation, pointer: &str) -> Option<(String, &'s
     Some((path_in_response(operation, pointer)?, row))
 }
 
-/// Its row alone, among those of a topic.
+/// The row of the member that `pointer` leads to or into, among the rows of `topic`. `None` if it is undocumented.
 pub fn row_of_member(topic: Topic, operation: Operation, pointer: &str) -> Option<&'static KnowledgeRow> {
     let row = table::row(topic, operation, &path_in_response(operation, pointer)?)?;
     (row.class != FieldClass::Undocumented).then_some(row)
@@ -133,8 +136,8 @@ pub fn rule_of_operation(operation: Operation) -> Option<&'static str> {
     table::rule_named(Topic::Operations, operation.name())
 }
 
-/// The ruling on an outcome other than the expected one. `None` if it is wrong, but no row is known to be the broken
-/// one.
+/// The ruling on an outcome other than the expected one. `None` if the outcome is wrong, but it is unknown which rule
+/// it breaks.
 pub fn ruling_of_outcomes(
     call: DifferingRequest<'_>,
     expected: AnswerKind<'_>,
@@ -170,15 +173,15 @@ pub(super) fn ruling_of_rows(
     }
 }
 
-/// Whether the service has taken an invalid request for valid. So it has if it has evaluated the condition of that
-/// request.
+/// Whether the service has treated an invalid request as valid: it has accepted the request, or has got as far as
+/// evaluating its condition.
 pub fn is_wrongly_valid(expected: AnswerKind<'_>, found: AnswerKind<'_>) -> bool {
     let failed_condition = AnswerKind::Rejected(ErrorCode::ConditionalCheckFailedException.name());
     expected == AnswerKind::Rejected(ErrorCode::ValidationException.name())
         && (found == AnswerKind::Accepted || found == failed_condition)
 }
 
-/// The ruling on an outcome in place of an error, for a request that has nothing unusual.
+/// The ruling on the outcome `found` in place of the expected `error`, whatever the request contains.
 pub fn ruling_of_error(operation: Operation, error: &str, found: AnswerKind<'_>) -> Option<RowRuling> {
     let row = table::row_of_error(operation, error)?;
     let tolerance = row.tolerance.filter(|_| found.is_among(&row.alternatives));
@@ -213,7 +216,7 @@ fn rule_of_invalid_member(call: DifferingRequest<'_>, survey: &Survey<'_>) -> Op
         Some(RequestFlaw::Member(path)) => return rule_of_request(call.operation, &path),
         None => {}
     }
-    // Only the rules of the requests about items say which values are invalid too.
+    // Only for operations on items does the rule of a member also say which values are invalid.
     if !is_about_items(call.operation) {
         return None;
     }
@@ -227,7 +230,7 @@ fn rule_of_invalid_member(call: DifferingRequest<'_>, survey: &Survey<'_>) -> Op
 }
 
 impl AnswerKind<'_> {
-    /// Whether one of these words of the table stands for it.
+    /// Whether this outcome matches one of the `words` of a row: `accepted`, `rejected`, `any`, or an error's name.
     pub(super) fn is_among(self, words: &[&str]) -> bool {
         let word = match self {
             Self::Accepted => "accepted",

@@ -1,7 +1,9 @@
 //! Tells whether a failure shows a *loss*: a table or a backup that is gone, or items that are missing or wrong.
 //!
-//! A case may rest on a single source, but that these last is documented. So a loss breaks a rule of its own, whatever
-//! its case is about.
+//! For example, a case about a minor detail of DescribeBackup gets BackupNotFoundException for the backup that it has
+//! just created. The evidence for that detail may be weak, but it is documented that backups, tables and items persist.
+//! So a loss breaks a rule of its own, whatever its case is about. A *finding* is one difference from what the case
+//! expects, and a *clause* is the id of a rule.
 
 use lookback_client::Operation;
 use lookback_findings::finding::{
@@ -33,8 +35,8 @@ enum Missing {
     Item,
 }
 
-/// The clauses, by the start of their ids, that are themselves about whether something exists or is shown. Its absence
-/// is then what their sources are weak about, and no loss.
+/// The clauses, by id prefix, that are themselves about whether something exists or is listed. In a case about such a
+/// clause, its absence is the very behaviour in question, and does not count as a loss.
 const CLAUSES_ABOUT_EXISTENCE: [(&str, Missing); 11] = [
     // A failed import may leave no table.
     ("IMPORT-", Missing::Table),
@@ -50,9 +52,9 @@ const CLAUSES_ABOUT_EXISTENCE: [(&str, Missing); 11] = [
     ("VALIDATION-010", Missing::Backup),
     // Filters and cursors.
     ("LIST-BACKUPS-", Missing::Entry),
-    // Recovery is switched while its table is being deleted.
+    // Point-in-time recovery is switched on or off while the table is being deleted.
     ("SYSTEM-BACKUP-010", Missing::Entry),
-    // The record of a write that changes nothing.
+    // An incremental export's record of a write that changes nothing.
     ("EXPORT-INCR-018", Missing::Item),
 ];
 
@@ -63,7 +65,8 @@ pub fn losses_in<'f>(program: &Program, failure: &'f Findings) -> Vec<(Loss, &'f
     losses_at(&program.id, clause, failure, path_of_step)
 }
 
-/// [`losses_in`] for a case with this id and clause. `path_of_step` says which path the step with an index serves.
+/// [`losses_in`] for a case with this id and clause. `path_of_step` gives the recovery path (backup, export and so on)
+/// that the step with an index belongs to.
 pub fn losses_at<'f>(
     id: &str,
     clause: &str,
@@ -101,8 +104,8 @@ pub fn losses_at<'f>(
     losses.collect()
 }
 
-/// The cause of a finding that shows wrong items. Files of expectations hold it, so it depends on nothing but the blame
-/// and the kind.
+/// The *cause* (symptom) of a finding that shows wrong items, such as `point in time: missing items`. Expectation files
+/// store this text, so it depends only on what is blamed and on whether items are missing.
 pub fn cause_of_items(finding: &Finding) -> String {
     let is_missing = finding.kind.mismatch() == Some(Mismatch::Missing) || finding.got == Got::Nothing;
     let how = if is_missing { "missing" } else { "wrong" };
@@ -114,7 +117,7 @@ fn has_wrong_items(finding: &Finding, all: &[&Finding]) -> bool {
     let is_explained = match finding.blamed {
         Blamed::MisansweredWrite => true,
         Blamed::Path(_) => false,
-        _ => was_requested(finding, all),
+        _ => follows_wrong_acceptance(finding, all),
     };
     finding.shows_wrong_items()
         && !is_explained
@@ -134,8 +137,9 @@ fn is_overdue(finding: &Finding, clause: &str) -> bool {
     is_still_there && is_about_expiry && finding.recovery_path().is_none()
 }
 
-/// Whether the service may only have done what it was asked to, as when it deletes a SYSTEM backup instead of refusing.
-fn was_requested(finding: &Finding, all: &[&Finding]) -> bool {
+/// Whether an earlier request was wrongly accepted, which may explain the finding. For example, the service deletes a
+/// SYSTEM backup instead of refusing, so the backup is later missing.
+fn follows_wrong_acceptance(finding: &Finding, all: &[&Finding]) -> bool {
     let mut earlier = all.iter().filter(|it| it.step.index < finding.step.index);
     earlier.any(|it| it.is_wrong_acceptance())
 }
@@ -161,7 +165,7 @@ fn what_is_lost(finding: &Finding, all: &[&Finding], clause: &str) -> Option<Mis
     let may_not_exist = exceptions.any(|(id, it)| clause.starts_with(id) && *it == missing);
     let is_one_of_several_outcomes = !finding.variants.is_empty();
     let was_never_written = finding.blamed == Blamed::MisansweredWrite;
-    if may_not_exist || is_one_of_several_outcomes || was_never_written || was_requested(finding, all) {
+    if may_not_exist || is_one_of_several_outcomes || was_never_written || follows_wrong_acceptance(finding, all) {
         return None;
     }
     Some(missing)
@@ -175,13 +179,13 @@ fn what_is_missing(finding: &Finding, all: &[&Finding]) -> Option<Missing> {
     if has_error(ErrorCode::BackupNotFoundException) && uses_backup {
         return finding.is_wrong_rejection().then_some(Missing::Backup);
     }
-    // Which indexes a copy has is for the case's own evidence to say.
+    // A missing index is no loss: whether a restored table keeps it depends on the case's own evidence.
     let names_index = finding.request.iter().any(|it| it.contains("\"IndexName\""));
     if names_index || finding.step.kind == (StepKind::Items { reads_index: true }) {
         return None;
     }
     if has_error(ErrorCode::ResourceNotFoundException) && expects_table(finding) {
-        // A service that takes no ARN for the name of a table finds no such table either.
+        // A service that does not accept an ARN as a table name gives the same error, although the table exists.
         let names_arn = finding.request.iter().any(|it| it.contains("\"arn:"));
         return (!names_arn).then_some(Missing::Table);
     }
@@ -215,7 +219,8 @@ fn lacks_items(finding: &Finding, all: &[&Finding]) -> bool {
     }
 }
 
-/// Whether the list of a response has fewer elements than its pattern. One with a wrong element has not.
+/// Whether the list in a response has fewer elements than expected. A list that only has a wrong element does not
+/// count.
 fn is_list_too_short(finding: &Finding, all: &[&Finding]) -> bool {
     // A step that follows pages compares the list itself.
     let is_of_list = matches!(finding.pointer(), Some("" | "/BackupSummaries" | "/Items"));

@@ -1,8 +1,9 @@
-//! What a request shows by itself: which members it has, what is irregular about them, and what makes it invalid on any
-//! table.
+//! Analyses a request by itself: which members (fields) it has, what is irregular about them, and which *flaws* (also
+//! called faults here) make it invalid on any table, such as an empty set or an unparsable expression.
 //!
-//! The reference model does not say why it rejects a request, except in a message for people. So the fault is found
-//! again here, by giving the parts of the request to the parsers that the model uses.
+//! If a service accepts an invalid request, the flaw decides which rule the report cites. The reference model names the
+//! flaw only in a message for people, so it is found again here, by giving the parts of the request to the parsers that
+//! the model uses.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -51,18 +52,18 @@ pub(super) enum Irregularity {
 /// Why no service may accept a request, whatever its tables have.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RequestFlaw {
-    /// The name of a row in the section `faults`.
+    /// The name of a row in the section `faults` of `corpus/api/fields.txt`, such as `set`.
     Named(&'static str),
     /// The path of the member that is wrong.
     Member(String),
 }
 
-/// A request, taken apart by its shape.
+/// The result of walking a request along its *shape*, its type in DynamoDB's API model.
 #[derive(Default)]
 pub(super) struct Survey<'r> {
     /// The paths of all its members.
     pub members: BTreeSet<String>,
-    /// The paths of those that it could do without.
+    /// The paths of its optional members.
     pub options: BTreeSet<String>,
     pub irregularities: BTreeSet<Irregularity>,
     attribute_values: Vec<&'r Value>,
@@ -120,13 +121,14 @@ impl<'r> Survey<'r> {
                 self.attribute_values.push(value);
                 return self.visit_attribute_value(value);
             }
-            // Nothing is converted to a text (record 16.15), to a list or a structure, or from one of the last two.
+            // These type mismatches are certainly invalid, so they are no irregularity: DynamoDB converts nothing to a
+            // string (record 16.15), and nothing to or from a list or a structure.
             (Kind::String { .. } | Kind::Structure(_) | Kind::List { .. } | Kind::Map { .. }, _)
             | (_, Value::Array(_) | Value::Object(_)) => false,
-            (Kind::Boolean, _) if spells_flag(value) => {
+            (Kind::Boolean, _) if converts_to_bool(value) => {
                 return self.note(Irregularity::Convertible);
             }
-            (Kind::Integer(_) | Kind::Long(_) | Kind::Double | Kind::Timestamp, _) if spells_number(value) => {
+            (Kind::Integer(_) | Kind::Long(_) | Kind::Double | Kind::Timestamp, _) if converts_to_number(value) => {
                 return self.note(Irregularity::Convertible);
             }
             _ => return self.note(Irregularity::OtherType),
@@ -152,7 +154,7 @@ impl<'r> Survey<'r> {
                 ("M", Value::Object(all)) => {
                     all.values().for_each(|it| self.visit_attribute_value(it));
                 }
-                ("BOOL" | "NULL", _) if spells_flag(inner) => self.note(Irregularity::Convertible),
+                ("BOOL" | "NULL", _) if converts_to_bool(inner) => self.note(Irregularity::Convertible),
                 ("S" | "N" | "B" | "BOOL" | "NULL" | "SS" | "NS" | "BS" | "L" | "M", _) => {
                     self.note_unfit(inner);
                 }
@@ -172,7 +174,7 @@ impl<'r> Survey<'r> {
         });
     }
 
-    /// The rows of its options, from the general to the specific, as the table has them.
+    /// The rows of `corpus/api/fields.txt` for the request's optional members, from the general to the specific.
     pub fn rows_of_options(&self, operation: Operation) -> Vec<&'static Placed> {
         let rows = rows_of(Topic::Request, operation).iter();
         rows.filter(|it| self.options.contains(&it.path)).collect()
@@ -183,8 +185,8 @@ impl<'r> Survey<'r> {
         self.faults(operation, request).into_iter().next()
     }
 
-    /// Whether the `request` of an update has a value that is too deep for an item, or an expression that is too large
-    /// for one.
+    /// Whether the `request` has a value that is nested too deeply for an item, or an update expression that is too
+    /// large. DynamoDB rejected such requests until November 2026, so a service may still do so.
     pub fn is_formerly_invalid(&self, request: &Value) -> bool {
         let mut faults = self.attribute_values.iter().map(|it| fault_of_value(it));
         faults.any(|it| it == Some("nesting")) || is_update_too_large(request) == Some(true)
@@ -213,21 +215,21 @@ impl<'r> Survey<'r> {
     }
 }
 
-/// All that makes a request invalid on any table. The reference model stops at the first.
+/// Every flaw that makes a request invalid on any table. The reference model reports only the first.
 pub fn flaws_of(operation: Operation, request: &Value) -> Vec<RequestFlaw> {
     Survey::of(operation, request).faults(operation, request)
 }
 
-fn spells_flag(value: &Value) -> bool {
+fn converts_to_bool(value: &Value) -> bool {
     let is_read_by_model = WireValue::deserialize(&json!({ "BOOL": value })).is_ok();
     is_read_by_model || *value == 0 || *value == 1
 }
 
-fn spells_number(value: &Value) -> bool {
+fn converts_to_number(value: &Value) -> bool {
     value.is_number() || value.as_str().is_some_and(|it| it.parse::<f64>().is_ok())
 }
 
-/// The name of the innermost fault of an attribute value.
+/// The innermost flaw of an attribute value, as the name of a row in the section `faults`.
 fn fault_of_value(value: &Value) -> Option<&'static str> {
     if WireValue::deserialize(value).ok()?.into_value().is_ok() {
         return None;

@@ -1,4 +1,14 @@
-//! The format of `corpus/api/fields.txt`, which the README beside it describes.
+//! Parses `corpus/api/fields.txt`, the table of the rules for each *member* (field) and error of DynamoDB's API, and
+//! looks up its rows. `corpus/api/README.md` describes the format, and every [`FieldClass`] and [`Presence`].
+//!
+//! ```text
+//! @ response Query Scan
+//! ScannedCount  equal  literal  ITEM-042
+//! ```
+//!
+//! This *section* has the [`Topic`] `response` and two [`Root`]s. Its one *row* says that `ScannedCount` must equal the
+//! reference model's, must be present exactly if the model has it, and otherwise breaks the *clause* (rule) ITEM-042.
+//! Text after a `#` is a *tolerance*: the reason why the row allows more than one outcome.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -32,7 +42,7 @@ pub struct KnowledgeTable {
 /// What the rows of a section are about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Topic {
-    /// The responses and files that recovery programs compare.
+    /// The responses and export files about backups, restored tables, exports and imports.
     Recovery,
     Response,
     Request,
@@ -92,7 +102,7 @@ pub struct KnowledgeRow {
     pub path: &'static str,
     pub class: FieldClass,
     pub presence: Presence,
-    /// For an undocumented member, the record that has it.
+    /// The id of the rule. For an undocumented member, the id of the record (observation of DynamoDB) that shows it.
     pub clause: &'static str,
     /// What else is allowed: for an error the outcomes in its place, and for a member the values that it may have where
     /// the model has none.
@@ -128,7 +138,7 @@ pub struct Tolerance {
     pub operations: Vec<&'static str>,
     pub model_outcomes: Vec<&'static str>,
     pub service_outcomes: Vec<&'static str>,
-    /// The members or traits that the request has, all together.
+    /// What the request must have for this tolerance to apply: all of these members, or properties such as `null`.
     pub conditions: Vec<&'static str>,
     pub reason: &'static str,
 }
@@ -138,7 +148,7 @@ pub struct Tolerance {
 pub struct Change {
     pub root: Root,
     pub member: &'static str,
-    /// Those that it may show besides the model's response.
+    /// The states that the member may show besides the value in the model's response.
     pub states: Vec<State>,
     pub reason: &'static str,
 }
@@ -316,7 +326,7 @@ pub(super) fn below<'p>(path: &'p str, outer: &str) -> Option<&'p str> {
     }
 }
 
-/// A row, with the whole path of its subject in one operation.
+/// A row, with the full path of its member in one operation: the root's path followed by the row's.
 pub(super) struct Placed {
     pub path: String,
     pub row: &'static KnowledgeRow,

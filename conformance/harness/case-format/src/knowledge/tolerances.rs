@@ -1,5 +1,8 @@
-//! The section `tolerances` of the table: the outcomes that are allowed in place of the model's, for requests with
-//! certain members or traits.
+//! Evaluates the section `tolerances` of `corpus/api/fields.txt`. A *tolerance* allows another outcome than the
+//! reference model's, for requests that meet its conditions.
+//!
+//! For example, `any ValidationException formerly-invalid` lets a service reject a request that DynamoDB itself once
+//! rejected, whatever the model does.
 
 use lookback_client::Operation;
 use lookback_findings::json::Json;
@@ -8,7 +11,7 @@ use super::differences::{AnswerKind, DifferingRequest};
 use super::request::{Irregularity, Survey};
 use super::table::{COMMON, TABLE, Tolerance};
 
-/// A condition of a tolerance that a request does not show. Whoever sends the request has to find out whether it holds.
+/// A condition that cannot be decided from the request alone. The caller has to find out whether it holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Proviso {
     /// The service gives this outcome only for a while.
@@ -54,7 +57,7 @@ fn tolerances_for<'a>(
     })
 }
 
-/// Whether a request meets a condition. It never meets a [`Proviso`], which is the name of no member.
+/// Whether a request meets a condition. The name of a [`Proviso`] is looked up as a member, so it is never met here.
 fn holds(condition: &str, call: DifferingRequest<'_>, survey: &Survey<'_>) -> bool {
     match condition {
         "any" => true,

@@ -1,5 +1,6 @@
-//! Decides whether a difference has the evidence to fail a run. The catalogue, recovery programs and item programs all
-//! ask here.
+//! Decides whether a difference fails a run, given the strength of the evidence that DynamoDB behaves otherwise. Both
+//! the built-in cases and the random programs of `explore` use this. A *tolerance* is an explicitly allowed
+//! alternative.
 //!
 //! | the difference | weight | it fails |
 //! | --- | --- | --- |
@@ -58,7 +59,7 @@ impl Weight {
     pub fn fails(self, strictness: Strictness) -> bool {
         match self {
             Self::Firm => true,
-            // Weak evidence is a reason not to demand a behaviour, but none to overlook that it has changed.
+            // Weak evidence is too little to demand a behaviour, but a change from the recorded result still fails.
             Self::Weak => strictness.is_strict || strictness.has_earlier_result,
             Self::Allowed => strictness.is_strict,
         }

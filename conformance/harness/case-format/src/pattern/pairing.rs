@@ -40,8 +40,9 @@ pub(super) fn compare(name: &str, argument: &Value, value: &Value, at: &str, fou
     }
 }
 
-/// The first difference of the entry of a listing that a pattern is meant for: the one with its ARN, or else one that
-/// only lacks fields.
+/// Makes a report more precise: finds the listed entry that an unmatched pattern was probably meant for, and returns
+/// its first difference. That is the entry with the pattern's ARN or, if the pattern has none, one that only lacks
+/// fields.
 fn difference_of_meant_element(pattern: &Value, values: &[Value], at: &str) -> Option<Finding> {
     let fields = pattern.as_object()?;
     let own_arn = fields.iter().find(|(name, _)| ARNS.contains(&name.as_str()));

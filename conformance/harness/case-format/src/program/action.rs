@@ -63,19 +63,19 @@ pub struct Call {
     pub group: Option<Group>,
 }
 
-/// Neighbouring calls with an equal group overlap. Each stays a step of its own, because each is judged and named by
-/// itself.
+/// Marks calls as concurrent: neighbouring calls with an equal group overlap. Each call stays a separate step, because
+/// it is judged and reported separately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Group {
     pub overlap: Overlap,
-    /// The position that its first call had when it was formed. It only tells groups apart, so no edit has to update
-    /// it.
+    /// The index of the group's first call when the group was formed. It only distinguishes groups, so it need not be
+    /// updated when steps are added or removed.
     pub first: usize,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Overlap {
-    /// Another client sends the others, one after the other, while the first waits for its response.
+    /// While the first call waits for its response, another client sends the remaining calls, one after the other.
     Meanwhile,
     /// Each has a client of its own, and all are sent at once.
     Together,
@@ -128,7 +128,7 @@ impl DerefMut for Call {
 }
 
 impl Overlap {
-    /// Its field in a case file, and its helper in a test.
+    /// The name of its field in a case file, and of its helper function in a generated test.
     pub fn name(self) -> &'static str {
         match self {
             Self::Meanwhile => crate::case::MEANWHILE,
@@ -152,7 +152,7 @@ impl Action {
         }
     }
 
-    /// The operation and the body of the request that it spells out.
+    /// The operation and the request body of a `call` or `pages` step.
     pub fn request(&self) -> Option<(Operation, &Value)> {
         match self {
             Self::Call(it) => Some((it.call, &it.input)),

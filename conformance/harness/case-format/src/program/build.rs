@@ -1,4 +1,4 @@
-//! Short ways to write steps, for the state machine and the shrinker.
+//! Short constructors for steps, for code that generates or shrinks programs.
 
 use lookback_client::Operation;
 use serde_json::{Value, json};

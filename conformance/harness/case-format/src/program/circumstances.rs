@@ -1,4 +1,5 @@
-//! What a failure may depend on beside the steps of its program. A saved case keeps it in its field `found`.
+//! What a failure may depend on besides the steps of its program: the time of day, other programs, and chance. A saved
+//! case keeps these in its field `found`.
 
 use std::sync::Arc;
 
@@ -10,17 +11,17 @@ pub const DAY_S: u32 = 86_400;
 
 #[derive(Clone, Debug, Default)]
 pub struct Circumstances {
-    /// When the program begins on a movable clock, in seconds after midnight (UTC).
+    /// When the program begins, in seconds after midnight (UTC), if Lookback can advance the service's clock.
     pub time_of_day_s: Option<u32>,
-    /// Other programs that run on the same process: before it, or at the same time if programs share a process.
+    /// Other programs that run on the same service process, before this program or concurrently with it.
     pub other_programs: Vec<Arc<Program>>,
     /// How often it has to pass, if its failure depends on chance.
     pub runs: Option<u16>,
 }
 
 impl Circumstances {
-    /// A time of day that follows from a part of a program. A defect that depends on the hour then shows in every run
-    /// of a seed, and in every replay of its case.
+    /// Derives a time of day from a hash of a part of a program. A defect that depends on the hour then shows in every
+    /// run of a seed, and in every replay of the saved case.
     pub fn time_of_day_of(part: &Value) -> u32 {
         crc32fast::hash(part.to_string().as_bytes()) % DAY_S
     }

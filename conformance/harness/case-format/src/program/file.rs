@@ -28,7 +28,8 @@ impl Action {
 }
 
 impl Program {
-    /// Forms the groups that a file lists. Each ends before a step that is no call, or belongs to another one.
+    /// Marks the concurrent calls that the file's `together` and `meanwhile` list. A group ends early at a step that is
+    /// not a call, or that already belongs to another group.
     pub(crate) fn overlap_as_in(&mut self, file: &Value) {
         for overlap in [Overlap::Together, Overlap::Meanwhile] {
             let counts = BTreeMap::<usize, usize>::deserialize(file.at(overlap.name()));

@@ -1,6 +1,6 @@
 //! The kinds of program, which some rules of the runner and of the reports tell apart.
 
-/// How the ids begin of the programs that `check` generates for the promises. The catalogue has none of them.
+/// The id prefix of the programs that `check` generates to test DynamoDB's promises. No built-in case has it.
 pub const GENERATED: &str = "generated/";
 
 /// What a program is for. It follows from the id of its case, so a case has the same kind whenever it is loaded.
@@ -10,9 +10,9 @@ pub enum ProgramKind {
     /// program.
     #[default]
     Plain,
-    /// Takes data through a recovery path.
+    /// A `data-*` case: it writes items, and checks them after a backup, restore, export or import.
     Data,
-    /// A data case with fixed, literal items. Its file names them in the field `failure_report`.
+    /// A data case that is a fixed scenario, with literal steps and items. Its file names them in the field `story`.
     Fixed,
 }
 

@@ -1,4 +1,5 @@
-//! The parts of a step in which `${name}` is substituted.
+//! Collects the *templates* of a step: the strings and JSON values in which `${name}` is substituted. Callers use them
+//! to find or rewrite the uses of a variable.
 
 use serde_json::Value;
 

@@ -1,5 +1,9 @@
-//! Compares the failure of a case with the one that its file of expectations lists: which differences are new, and
+//! Compares the failure of a case with the failure that the expectation file lists: which differences are new, and
 //! which are gone.
+//!
+//! For example, a restore is known to lose 2 items. If it loses 3, that is a [`Change::New`]. If it loses none while
+//! the case still fails for another reason, that is a [`Change::Gone`]. A *finding* is one difference that this run has
+//! seen, and an *entry* ([`KnownFinding`]) is the form in which the file stores a finding.
 
 use lookback_findings::finding::{Finding, Findings, Kind, Place, Tier};
 use lookback_findings::verdict::Verdict;
@@ -73,9 +77,9 @@ impl KnownDifferences {
             if new.is_empty() || !findings.contains(&finding) {
                 continue;
             }
-            let own = KnownFinding::all_of(finding);
-            let is_own = |entry: &KnownFinding| own.iter().any(|it| it.is_same(entry));
-            if let Some(entry) = new.iter().find(|it| is_own(it)) {
+            let finding_entries = KnownFinding::all_of(finding);
+            let is_of_finding = |entry: &KnownFinding| finding_entries.iter().any(|it| it.is_same(entry));
+            if let Some(entry) = new.iter().find(|it| is_of_finding(it)) {
                 let counts = self.counts(entry, &findings);
                 changes.push(Change::New { position, counts });
             }
@@ -99,7 +103,7 @@ impl KnownDifferences {
         (standing, changes)
     }
 
-    /// For a new difference in the data: how many there were at its place, and how many there are.
+    /// For a new difference in the data: the known and the current number of differences at the same field or read.
     fn counts(&self, entry: &KnownFinding, findings: &[&Finding]) -> Option<CountsAtPlace> {
         if entry.tier != Some(Tier::Data)
             || entry.kind == Kind::NotReturned
@@ -118,8 +122,8 @@ impl KnownDifferences {
         Some(CountsAtPlace { before, is_rounded, now })
     }
 
-    /// Whether a difference in a response body, which has no entry of its own, is no change of the service. Differences
-    /// in data are never excused.
+    /// Whether an unlisted difference in a response body is harmless: it is due to timing or to other cases, or is no
+    /// worse than a known difference. Differences in data are never excused.
     fn is_excused(&self, entry: &KnownFinding, findings: &[&Finding]) -> bool {
         if !entry.is_in_body() {
             return false;
@@ -133,7 +137,7 @@ impl KnownDifferences {
         }
         let of_step = self.entries().filter(|it| it.step_name == entry.step_name);
         of_step.filter(|it| it.is_in_body()).any(|known| {
-            // A field that was absent and is now present, though wrong, is no step down.
+            // A field that was absent and is now present, though wrong, is no regression.
             let is_within = format!("{}/", entry.pointer).starts_with(&format!("{}/", known.pointer));
             let was_absent = known.is_absent() && !known.is_like(entry) && is_within;
             // What a listing returns in place of the right entries depends on what other cases have left there.

@@ -1,11 +1,11 @@
-//! Decides whether results are expected, given the target's known failures, the tiers that the run counts, and how well
-//! each case's expected behaviour is supported.
+//! Decides whether the result of a case is expected (its [`Standing`]). That depends on the target's known failures, on
+//! the *tiers* (severities: data, behaviour, wording) that the run counts, and on the evidence that DynamoDB behaves as
+//! the case demands.
 //!
-//! The decision is a `Standing`.
-//!
-//! A [loss](super::losses) that the file does not list is never expected. Other differences outside `--tier` are
-//! ignored, and a user's own cases are never new. If a case has changed since its failure was listed, a difference that
-//! the entry lacks is inconclusive: it may be a known one under another name, or one that the case did not look for. A
+//! A [loss](super::losses) (wrong items, or a table or backup that is gone) that the file does not list is never
+//! expected. Other differences outside `--tier` are ignored. A built-in case that is newer than the file is excused,
+//! but a user's own case never is. If a case has changed since its failure was listed, an unlisted difference is
+//! inconclusive: it may be a known difference under another name, or one that the earlier case did not look for. A
 //! listed case without `differences` may fail in any way, so `check` warns about it.
 //!
 //! A case that tests a short-lived status, such as CREATING, may miss it on a busy machine, which is never unexpected.
@@ -62,7 +62,7 @@ impl Criteria {
         }
     }
 
-    /// Whether a second run could add nothing to a result: it is expected, or weak.
+    /// Whether rerunning the case is pointless: its result is expected, or is a failure on weak evidence.
     pub fn needs_no_rerun(&self, run: &CaseResult) -> bool {
         let standing = self.standing_even_if_new(run);
         matches!(standing, Standing::Expected | Standing::Weak)
@@ -75,8 +75,8 @@ impl Criteria {
         run.failure.iter().any(|it| known.misses_loss_of(it))
     }
 
-    /// The least severe tier that counts in a result. A lost table or backup shows as an error or in a listing, so the
-    /// behaviour of its case counts even where only data does.
+    /// The least severe tier that counts for this result. A lost table or backup shows up as an error or in a listing,
+    /// which is of the tier `Behaviour`, so that tier then counts even with `--tier data`.
     pub fn tier_for(&self, run: &CaseResult) -> Tier {
         let evidence = self.case_evidence.get(&run.id);
         match evidence.zip(run.failure.as_ref()) {
@@ -112,6 +112,7 @@ impl Criteria {
         }
     }
 
+    /// The standing before losses are considered, allowing for the age of the case's entry.
     fn standing_of_verdict(&self, run: &CaseResult) -> Standing {
         let standing = match self.standing_even_if_new(run) {
             // Without its findings or its case, the evidence for a stored failure is not known.
@@ -125,7 +126,7 @@ impl Criteria {
             _ if run.verdict == Verdict::Pass => Standing::Expected,
             Age::Unknown if standing == Standing::Unexpected => Standing::Unsettled,
             Age::Unknown => standing,
-            Age::Outdated => self.beside_outdated_entry(run, standing),
+            Age::Outdated => self.standing_with_outdated_entry(run, standing),
         }
     }
 
@@ -133,8 +134,9 @@ impl Criteria {
         self.ages.get(&run.id).copied().unwrap_or(Age::Current)
     }
 
-    /// A step down to another verdict is unexpected, and a known failure with a further difference is inconclusive.
-    fn beside_outdated_entry(&self, run: &CaseResult, standing: Standing) -> Standing {
+    /// The standing of a result whose entry is [`Age::Outdated`]. A worse verdict stays unexpected, but a known failure
+    /// with an additional difference is only inconclusive.
+    fn standing_with_outdated_entry(&self, run: &CaseResult, standing: Standing) -> Standing {
         let is_new = |it: &Change| matches!(it, Change::New { .. });
         match (standing, self.rules.compare_failure(run, self.tier_for(run))) {
             (Standing::Unexpected, Some((_, changes))) => match changes.iter().any(is_new) {
@@ -164,6 +166,7 @@ impl Criteria {
         evidence.map_or(Weight::Firm, |it| it.weight(failure))
     }
 
+    /// The standing without any allowance for a case that is newer than its entry in the file.
     fn standing_even_if_new(&self, run: &CaseResult) -> Standing {
         let weight = self.weight(&run.id, run.failure.as_ref());
         if self.rules.expected_verdict(&run.id) != Some(Verdict::Fail) {

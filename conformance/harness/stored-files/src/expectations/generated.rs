@@ -1,6 +1,6 @@
-//! What a file of expectations says about generated programs. Their ids contain the seed and the features that work, so
-//! an id is nearly always new. The file lists the *causes* of their failures instead, which are symptoms without names
-//! or values.
+//! What an expectation file says about randomly generated programs. Their ids contain the seed and the features that
+//! work, so an id is nearly always new. The file lists the *causes* of their failures instead: symptoms without names
+//! or values, such as `point in time: missing items`.
 
 use std::collections::BTreeSet;
 
@@ -21,7 +21,7 @@ fn cause(finding: &Finding) -> String {
 }
 
 impl Expectations {
-    /// Whether the causes decide about a program. The user may also have listed one by its id.
+    /// Whether this program is compared with the listed causes: it is generated, and the user has not listed its id.
     pub(super) fn goes_by_causes(&self, id: &str) -> bool {
         id.starts_with(GENERATED) && !self.expectations.contains_key(id)
     }
@@ -30,7 +30,7 @@ impl Expectations {
         self.generated.contains(&cause(finding))
     }
 
-    /// Each finding of `tier` or a more severe one whose cause is not listed is new.
+    /// Reports as new each finding that is at least as severe as `tier`, and whose cause is not listed.
     pub(super) fn compare_causes(&self, failure: &Findings, tier: Tier) -> (Standing, Vec<Change>) {
         let counted = failure.counted();
         let mut changes = Vec::new();
@@ -58,8 +58,8 @@ impl Expectations {
         self.ran.remove(&run.id);
     }
 
-    /// Takes out all that is listed of generated programs, before the results of all the programs of a seed are
-    /// recorded.
+    /// Removes all entries about generated programs. Call it before recording the results of all the programs of a
+    /// seed.
     pub fn forget_generated(&mut self) {
         self.generated = BTreeSet::new();
         self.expectations.retain(|id, _| !id.starts_with(GENERATED));

@@ -1,5 +1,14 @@
 //! The known differences of a failing case, in a form that is the same in every run.
 //!
+//! Each *entry* is a line of text with a count. The text has the tier (severity), the step and the difference:
+//!
+//! ```text
+//! "behaviour | steps/4 DescribeBackup | /BackupDescription/SourceTableDetails/TableId absent": 1
+//! ```
+//!
+//! An entry about wrong items also says what is *blamed*: a recovery path (such as a backup or an export), or the
+//! source table, which already had the items wrong.
+//!
 //! Responses are compared field by field, and a wrong field that goes missing is a new difference. Names, times and
 //! messages are left out, and so is whatever else varies between runs:
 //!
@@ -57,10 +66,9 @@ type EntryKey<'a> = (Option<Tier>, &'a str, String);
 struct EntriesByKey<'a>(BTreeMap<EntryKey<'a>, Vec<(&'a KnownFinding, u64)>>);
 
 impl<'a> EntriesByKey<'a> {
-    /// The sum of the counts of the entries that are like this one and that `counts` chooses; `None` if there is no
-    /// such entry.
-    fn count(&self, entry: &'a KnownFinding, counts: impl Fn(&KnownFinding) -> bool) -> Option<u64> {
-        let counted = self.0.get(&entry.key())?.iter().filter(|(it, _)| counts(it));
+    /// The total count of the entries that have the same key as `entry` and are selected; `None` if there are none.
+    fn count(&self, entry: &'a KnownFinding, is_selected: impl Fn(&KnownFinding) -> bool) -> Option<u64> {
+        let counted = self.0.get(&entry.key())?.iter().filter(|(it, _)| is_selected(it));
         counted.map(|(_, count)| *count).reduce(u64::saturating_add)
     }
 }
@@ -77,15 +85,16 @@ impl KnownDifferences {
         known
     }
 
+    /// The entries for these findings, with counts that are not rounded.
     pub(super) fn exactly(findings: Vec<&Finding>) -> Self {
         let (mut entries, mut seen) = (BTreeMap::new(), BTreeSet::new());
         for finding in findings {
-            // Items that were not compared after such an end have their own entry.
+            // This finding needs no entry: items that were not compared because the case ended have their own.
             if finding.early_end_verdict() == Some(Verdict::Unspecified) && !finding.is_missed_status() {
                 continue;
             }
-            // The same field may differ in several elements of an array. The length of a listing is not the case's to
-            // decide.
+            // The same field may differ in several elements of an array. Listings are exempt from that count, because
+            // their length depends on other cases.
             let is_call = matches!(&finding.step.kind, StepKind::Call(it) | StepKind::Pages(it) if !is_listing(*it));
             let field = finding.pointer().filter(|it| !it.is_empty());
             let is_further_element = is_call && field.is_some_and(|it| seen.insert((finding.step.name(), it)));
@@ -110,14 +119,14 @@ impl KnownDifferences {
         }
     }
 
-    /// The sum of the counts of some entries; `None` if there is no such entry.
-    fn sum(&self, counts: impl Fn(&KnownFinding) -> bool) -> Option<u64> {
-        let counted = self.0.values().filter(|(it, _)| counts(it));
+    /// The total count of the selected entries; `None` if there are none.
+    fn sum(&self, is_selected: impl Fn(&KnownFinding) -> bool) -> Option<u64> {
+        let counted = self.0.values().filter(|(it, _)| is_selected(it));
         counted.map(|(_, count)| *count).reduce(u64::saturating_add)
     }
 
-    /// Its entries by their [key](KnownFinding::key). A case may have hundreds, each of which is looked up in those of
-    /// another run.
+    /// The entries, indexed by [key](KnownFinding::key). A case may have hundreds, and each is looked up among the
+    /// entries of another run.
     fn by_key(&self) -> EntriesByKey<'_> {
         let mut groups = BTreeMap::<_, Vec<_>>::new();
         for (entry, count) in self.0.values() {
@@ -126,7 +135,8 @@ impl KnownDifferences {
         EntriesByKey(groups)
     }
 
-    /// How many differences the place of a found entry is known to have with its blame, and whether that is rounded up.
+    /// How many differences are known at the same place as `entry` and with a compatible blame, and whether that number
+    /// is rounded up.
     pub(super) fn count_at_place_of(&self, entry: &KnownFinding) -> (u64, bool) {
         let is_here = |it: &KnownFinding| it.has_place_of(entry) && it.allows_blame_of(entry);
         let mut entries = self.0.values();
@@ -155,7 +165,8 @@ impl KnownDifferences {
             .filter(|it| it.tier == Some(Tier::Data))
     }
 
-    /// The entries of `self` that `known` lacks, has with a smaller count, or blames on another than their path.
+    /// The entries of `self` that `known` lacks or has with a smaller count, or that blame a recovery path where
+    /// `known` blames something else.
     pub fn not_covered_by<'a>(&'a self, known: &'a Self) -> impl Iterator<Item = &'a KnownFinding> {
         let (own, known) = (self.by_key(), known.by_key());
         let new = self.0.values().filter(move |(entry, count)| {

@@ -1,5 +1,8 @@
-//! Which losses of a result the user's expectations list. Nothing else excuses one: not the age of the file, a tier, or
-//! weak evidence for the rest of its case.
+//! Decides which *losses* of a result the user's expectation file lists. A loss is a missing or wrong item, or a table
+//! or backup that is gone.
+//!
+//! Losses are treated more strictly than other failures: an outdated file, `--tier`, or weak evidence for the rest of
+//! the case does not excuse them.
 
 use std::cell::LazyCell;
 
@@ -12,12 +15,12 @@ use super::changes::Change;
 use super::{Criteria, Expectations};
 
 impl Criteria {
-    /// The losses of a result, with their excuses. Wrong items are no loss where the sources disagree on which items
-    /// are right.
+    /// The losses of a result, each marked as excused if the file lists it. Wrong items are no loss if the evidence
+    /// about DynamoDB disagrees on which items are right.
     pub fn losses_of(&self, run: &CaseResult) -> Vec<Loss> {
         let evidence = self.case_evidence.get(&run.id);
         let clause = evidence.map(|it| it.clause()).unwrap_or_default();
-        // A result from a file has only its findings.
+        // A result that was read from a file has no list of losses, so they are derived from its findings.
         let stored = run.failure.iter().filter(|_| run.losses.is_empty());
         let stored = stored.flat_map(|it| losses_at(&run.id, clause, it, |_| None));
         let seen = run.losses.iter().map(|it| (it.entry.to_loss(), &*it.finding));
@@ -66,11 +69,11 @@ impl Expectations {
             return known.has(finding);
         };
         if !run.shows(finding) {
-            // The result has only the doubt about this loss.
+            // The result does not report this loss as a failure. It may instead have ended early at the same step.
             let mut ends = failure.0.iter().filter(|it| it.early_end_verdict().is_some());
             return known.has(finding) || ends.any(|it| it.step == finding.step && known.has(it));
         }
-        // Further runs have shown that the listed loss has no fixed size.
+        // `loss_varies`: reruns have shown that the size of the listed loss varies by chance.
         (run.check_log.loss_varies || !is_changed()) && known.has_step_of(finding)
     }
 }

@@ -1,5 +1,8 @@
-//! Migrates the expectations of `check`, for the length of one run. The file keeps an old entry until an update runs
-//! its case.
+//! Adapts an expectation file of an earlier release, in memory, for one run of `check`. The file on disk keeps an old
+//! entry until an update runs its case.
+//!
+//! Each entry records the *revision* of the runner that wrote it. Each constant below is the first revision whose
+//! entries can be trusted in one respect.
 
 use std::collections::BTreeMap;
 
@@ -12,12 +15,13 @@ use crate::expectations::{Expectations, OWN};
 
 /// Release 0.2.0, which had the first revision of the runner, ended cases earlier and so listed fewer differences.
 const COMPARABLE_REVISION_MIN: u32 = 2;
-/// Up to release 0.3.0, blame depended on which cases had run before, and not on evidence about each item.
+/// Up to release 0.3.0, what was blamed for wrong items (a recovery path or the source table) depended on which cases
+/// had run before, and not on evidence about each item.
 const BLAMING_REVISION_MIN: u32 = 3;
-/// Up to release 0.9.0, a case that did not find the backup which it had listed for went on with another.
+/// Up to release 0.9.0, a case that did not find its own backup in a ListBackups response went on with another backup.
 const OWN_BACKUP_REVISION_MIN: u32 = 5;
 
-/// Takes out of `file` what binds nobody, and returns the age of the entry of each case, by id.
+/// Removes from `file` what can no longer be trusted, and returns the age of each case's entry, by case id.
 pub(crate) fn migrate(file: &mut Expectations, cases: &[Case]) -> BTreeMap<String, Age> {
     let ages = BTreeMap::from_iter(cases.iter().map(|it| (it.id.clone(), age_of(file, it))));
     for (id, known) in &mut file.differences {
@@ -59,12 +63,12 @@ fn uses_listed_backup(case: &Case) -> bool {
 }
 
 impl Expectations {
-    /// Whether an update of release 0.1d or earlier wrote this file. Those listed only what did not pass.
+    /// Whether the file does not say which cases ran. Release 0.1d and earlier listed only the cases that did not pass.
     pub(crate) fn hides_what_ran(&self) -> bool {
         self.ran.is_empty() && self.not_run.is_empty() && !self.measured_on.is_empty()
     }
 
-    /// Whether the entry of a case blames by evidence about each item.
+    /// Whether the entry of a case is recent enough for its blame of wrong items to rest on evidence about each item.
     pub fn has_evidence_of_blame(&self, id: &str) -> bool {
         self.ran.get(id).map(|it| it.revision) >= Some(BLAMING_REVISION_MIN)
     }

@@ -1,4 +1,7 @@
-//! Which cases an expectation file has seen, and so can hold to their verdicts.
+//! The fields `ran` and `not_run` of an expectation file: which version of each case has run, and with which verdict.
+//!
+//! A case that is not listed as failing may have passed, or may have been added to Lookback after the file was written.
+//! These fields tell the two apart, so that a new case is not reported as a regression of the service.
 
 use lookback_case_format::case::Case;
 use lookback_case_format::program::GENERATED;
@@ -11,11 +14,11 @@ use super::{Expectations, OWN, is_gone};
 /// The fields of a case file that do not decide which responses it accepts.
 const REMARKS: [&str; 9] = ["$schema", "title", "why", "note", "clause", "clauses", "records", "replaces", "dimension"];
 
-/// The way of running cases. It grows when an unchanged case can find more in an unchanged service;
-/// `stored::expectations` then says what the entries of the earlier revision are still good for.
+/// The revision of the runner. Increase it when an unchanged case can find more in an unchanged service, and say in
+/// [`super::migration`] how far entries of the earlier revision can still be trusted.
 const REVISION: u32 = 5;
 
-/// How far the entry of a case can be compared with its result.
+/// Whether the file's entry for a case is recent enough to be compared with the case's result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Age {
     Current,
@@ -96,15 +99,15 @@ impl Expectations {
         recorded.is_some_and(|it| it.case_checksum == case_checksum(case))
     }
 
-    /// Whether the file shows that a case which it does not list was not measured. One that the user has written shows
-    /// nothing.
+    /// Whether the file was written by an update, but has no verdict for this case. Always false for a hand-written
+    /// file.
     pub fn lacks_verdict_of(&self, id: &str) -> bool {
         let is_measured = !self.ran.is_empty() || self.hides_what_ran();
         is_measured && !self.ran.contains_key(id) && !self.expectations.contains_key(id)
     }
 
-    /// Begins an update with this catalogue. The first update notes all its cases, so that a run of a few cases does
-    /// not make the others look new.
+    /// Begins an update, given the `ids` of all cases. The first update lists all built-in cases as not run, so that a
+    /// run of a few cases does not make the others look new.
     pub(super) fn note_catalogue(&mut self, ids: &std::collections::BTreeSet<&str>) {
         if self.ran.is_empty() {
             let built_in = ids.iter().filter(|id| !id.starts_with(OWN) && !id.starts_with(GENERATED));
@@ -126,7 +129,7 @@ impl Expectations {
         }
     }
 
-    /// Follows a change of one entry that was made without a run.
+    /// Keeps the recorded verdict in step with an expectation that was changed without a run.
     pub(super) fn revise_verdict(&mut self, id: &str, verdict: Verdict) {
         if let Some(recorded) = self.ran.get_mut(id) {
             recorded.verdict = verdict;

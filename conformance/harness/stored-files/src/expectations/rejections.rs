@@ -1,5 +1,7 @@
-//! A case that expects a rejection must not count as repaired because the service has begun to reject valid requests
-//! too.
+//! Detects cases that pass for the wrong reason.
+//!
+//! For example, a case demands that CreateBackup rejects an invalid name, and is known to fail. Then the service begins
+//! to reject every CreateBackup with the same error. The case passes, but must not count as fixed.
 
 use std::borrow::Cow;
 
@@ -13,14 +15,14 @@ use lookback_judge::stored::reason::kind_of;
 use super::Expectations;
 
 impl Expectations {
-    /// The runs, in which a listed case is *not shown* instead of passed if it expects an error that the same operation
-    /// has newly returned for a valid request. That takes strong evidence, and a case in which that operation has never
-    /// succeeded.
+    /// The results, with each such pass of a listed case changed to `Unsupported`. A pass is doubtful if the case
+    /// expects an error that the same operation has newly returned for a valid request of another case. That other case
+    /// needs strong evidence, and the operation must never have succeeded in the passing case.
     pub fn without_doubtful_passes<'r>(&self, runs: &'r [CaseResult], cases: &[Case]) -> Cow<'r, [CaseResult]> {
         let mut checked = Cow::Borrowed(runs);
         for (index, run) in runs.iter().enumerate() {
             if run.verdict == Verdict::Pass
-                && let Some(reason) = self.doubt(run, runs, cases)
+                && let Some(reason) = self.reason_to_doubt(run, runs, cases)
                 && let Some(run) = checked.to_mut().get_mut(index)
             {
                 run.verdict = Verdict::Unsupported;
@@ -31,9 +33,9 @@ impl Expectations {
     }
 
     /// Why a `pass` proves nothing, if another of the `runs` shows that.
-    fn doubt(&self, pass: &CaseResult, runs: &[CaseResult], cases: &[Case]) -> Option<Reason> {
+    fn reason_to_doubt(&self, pass: &CaseResult, runs: &[CaseResult], cases: &[Case]) -> Option<Reason> {
         let listed = self.expectations.get(&pass.id)?;
-        // Once an update has accepted the wrong rejection, the doubt lasts as long as that does.
+        // Once an update has recorded the wrong rejection, it is no longer new, but the pass stays doubtful.
         let was_doubted = kind_of(&listed.reason) == ReasonKind::RejectsValidToo;
         if listed.verdict != Verdict::Fail && !was_doubted {
             return None;

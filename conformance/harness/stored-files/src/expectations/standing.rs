@@ -1,4 +1,6 @@
-//! How a verdict compares with the expected one.
+//! Compares the verdict of one case with the verdict that the expectation file lists. The outcome is a [`Standing`].
+//!
+//! These are the basic rules. [`Criteria`](super::Criteria) adds those about lost data and outdated entries.
 
 use lookback_case_format::knowledge::{Strictness, Weight};
 use lookback_case_format::program::GENERATED;
@@ -69,7 +71,7 @@ impl Rules {
             {
                 Standing::Expected
             }
-            // The case was listed only because of what another case found.
+            // The case was listed only because another case made its pass doubtful (see `rejections`).
             (Verdict::Pass, _) if known_reason == Some(ReasonKind::RejectsValidToo) => Standing::Expected,
             // The case is suspended until a later `--resume` invocation.
             (Verdict::Pending, _) => Standing::Expected,

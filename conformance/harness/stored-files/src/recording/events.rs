@@ -1,4 +1,5 @@
-//! A journal as the file of a recording has it: only what came from outside, since a replay finds the rest again.
+//! Converts the *journal* of a case (the log of all that happened in one attempt) into the events of a recording. Only
+//! what came from outside is kept, because a replay computes the rest again.
 
 use lookback_client::s3::S3Error;
 use lookback_judge::journal::wire::{Received, RecordedRequest};
@@ -6,7 +7,8 @@ use lookback_judge::journal::{Fact, Journal, Sender};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// The name of the step whose requests are no part of the case.
+/// The step name under which source scans are recorded. The runner adds these scans of the source table to find out
+/// whether it already had a wrong item, so they belong to no step of the case.
 pub const SOURCE_SCAN_STEP: &str = "control";
 
 /// One entry in the log of a case.

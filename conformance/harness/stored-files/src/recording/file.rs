@@ -74,7 +74,7 @@ pub struct RecordedCase {
     /// Set if the target was found broken afterwards, which invalidates these responses. Holds the reason.
     #[serde(rename = "void", default, skip_serializing_if = "Option::is_none")]
     pub invalid_reason: Option<String>,
-    /// The case as it ran, so that the entry outlives a change of the catalogue. Version 1 lacks it.
+    /// The case as it ran, so that the entry can be replayed after the built-in case has changed. Version 1 lacks it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<Box<RawValue>>,
     pub events: Vec<RecordedEvent>,
@@ -125,7 +125,7 @@ impl Recorder {
         Ok(Arc::new(recorder))
     }
 
-    /// Keeps the text of cases that are about to run, so that their entries can carry it.
+    /// Keeps the JSON of cases that are about to run, so that it can be stored in their entries.
     pub fn add_cases(&self, cases: &[&Case]) {
         let sources = cases.iter().map(|it| (it.id.clone(), it.source.to_string()));
         lock(&self.sources).extend(sources);
@@ -273,7 +273,7 @@ impl Recording {
         &self.header.cases
     }
 
-    /// The case that the entry just read carries.
+    /// The case that is stored in `entry`, if any. Errors name the current line, so pass the entry that was just read.
     pub fn case_of(&self, entry: &RecordedCase) -> Result<Option<Case>, CommandError> {
         let Some(source) = &entry.source else {
             return Ok(None);

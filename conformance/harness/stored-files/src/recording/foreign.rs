@@ -1,7 +1,9 @@
-//! Hides what listings say about the tables, backups, exports and imports that are not the run's.
+//! Hides the names of *foreign* tables, backups, exports and imports (those that the run did not create) in recorded
+//! listings, so that a recording does not reveal what else is in the account.
 //!
-//! Each name gets a placeholder on the same side of the run's own names, and in the same order, so that a replay finds
-//! the same pages. The requests that go on from such a name get the placeholder too.
+//! For example, if the run's names begin with `lb-`, the tables `billing` and `users` become `a-hidden-00000` and
+//! `z-hidden-00001`. The placeholders keep their order, and sort on the same side of the run's own names, so that a
+//! replay finds the same pages. A request that uses such a name as its cursor gets the placeholder too.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,10 +14,10 @@ use serde_json::Value;
 
 use super::events::RecordedEvent;
 
-/// The fields whose values are names of tables.
-const NAMES: [&str; 4] = ["TableName", "TableNames", "LastEvaluatedTableName", "ExclusiveStartTableName"];
-/// The other fields of an entry whose values its owner has chosen.
-const CHOSEN: [&str; 4] = ["BackupName", "IndexName", "S3Bucket", "S3KeyPrefix"];
+/// The fields whose values are table names.
+const TABLE_NAME_FIELDS: [&str; 4] = ["TableName", "TableNames", "LastEvaluatedTableName", "ExclusiveStartTableName"];
+/// The other fields of a listed entry that hold names which a user has chosen.
+const USER_CHOSEN_FIELDS: [&str; 4] = ["BackupName", "IndexName", "S3Bucket", "S3KeyPrefix"];
 
 /// Calls `visit` for each string, with the name of its field.
 pub(super) fn for_each_text(name: &str, value: &mut Value, visit: &mut impl FnMut(&str, &mut String)) {
@@ -33,14 +35,14 @@ pub(super) fn for_each_text(name: &str, value: &mut Value, visit: &mut impl FnMu
 fn name_in<'t>(field: &str, text: &'t str) -> Option<&'t str> {
     match text.split_once(":table/") {
         Some((_, resource)) => resource.split('/').next(),
-        None => NAMES.contains(&field).then_some(text),
+        None => TABLE_NAME_FIELDS.contains(&field).then_some(text),
     }
 }
 
 struct Placeholders<'p> {
     prefix: &'p str,
     names: BTreeMap<String, String>,
-    /// A token may encode the name at which its page has ended.
+    /// `NextToken` -> placeholder. A token may encode the foreign name at which its page ended.
     tokens: BTreeMap<String, String>,
 }
 
@@ -66,7 +68,7 @@ impl Placeholders<'_> {
         for entry in fields.filter_map(|(_, it)| it.as_array_mut()).flatten() {
             if entry.is_object() && self.has_foreign(entry) {
                 for_each_text("", entry, &mut |field, text| {
-                    if CHOSEN.contains(&field) {
+                    if USER_CHOSEN_FIELDS.contains(&field) {
                         "hidden".clone_into(text);
                     }
                 });
@@ -105,7 +107,7 @@ fn edit(body: &mut RecordedBody, change: impl FnOnce(&mut Value)) {
     }
 }
 
-/// Hides the foreign names in the events of a case. Those of the run begin with `prefix`.
+/// Hides the foreign names in the events of a case. The run's own names begin with `prefix`.
 pub(super) fn hide(events: &mut [RecordedEvent], prefix: &str) {
     let mut listings = Vec::from_iter(events.iter_mut().filter_map(|it| match it {
         RecordedEvent::Exchange { request, answer } if request.operation.is_listing() => Some((request, answer)),

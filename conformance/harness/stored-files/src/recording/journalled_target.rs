@@ -1,4 +1,5 @@
-//! A target whose exchanges go through a [`JournalWriter`], which records or replays them.
+//! Wraps a *target* (the service under test), so that its DynamoDB and S3 calls go through a [`JournalWriter`]. A
+//! recorded run logs each request with its response, and a replay returns the logged response without sending anything.
 
 use std::time::Duration;
 
@@ -73,7 +74,7 @@ fn parse<T: DeserializeOwned>(answer: &Received) -> Result<T, S3Error> {
         .map_err(|error| S3Error::Refused(format!("a recorded listing is damaged: {error}")))
 }
 
-/// What stands behind the journal in a replay, which therefore cannot send anything.
+/// The inner target of a replay. It fails every call, so that a replay cannot send anything.
 pub struct Offline<'a>(pub &'a Description);
 
 impl Target for Offline<'_> {

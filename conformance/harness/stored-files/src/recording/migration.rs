@@ -1,11 +1,11 @@
-//! The verdict of a case whose recording, made by another release, lacks what the runner now asks for.
+//! The fallback for a recording of another release that cannot be replayed: its recorded verdict is reported.
 
 use lookback_findings::verdict::{CaseResult, Verdict};
 
 use crate::recording::file::{Header, RecordedCase};
 
-/// The result of an entry that cannot be replayed, if another release has recorded it. Its case or the runner then sent
-/// other requests, and the verdict of that release stands.
+/// The recorded result of an entry that cannot be replayed, if another release made the recording. That release may
+/// have sent other requests, so its verdict is kept.
 pub fn recorded_result(header: &Header, entry: &RecordedCase) -> Option<CaseResult> {
     let lacks_verdict = matches!(entry.verdict, Verdict::Indeterminate | Verdict::Pending);
     let is_of_this_release = header.lookback == env!("CARGO_PKG_VERSION");

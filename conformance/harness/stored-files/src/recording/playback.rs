@@ -1,4 +1,5 @@
-//! Hands out the responses and inputs of a recording, for as long as the case asks for them in their order.
+//! Plays back the responses and *inputs* (values such as clock readings) of a recording, in their recorded order. Once
+//! the case asks for something else, the replay has *diverged*, and ends.
 
 use std::collections::VecDeque;
 
@@ -30,7 +31,7 @@ impl Playback {
         T::deserialize(event.input(name)?).ok()
     }
 
-    /// Like [`Self::input`], past any requests.
+    /// Like [`Self::input`], but discards all events before the input, including requests.
     pub fn skip_to<T: DeserializeOwned>(&mut self, name: &str) -> Option<T> {
         let position = self.events.iter().position(|it| it.input(name).is_some())?;
         self.events.drain(..position);

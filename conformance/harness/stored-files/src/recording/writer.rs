@@ -1,5 +1,5 @@
-//! Appends to the journal of a running case. Whatever comes from outside passes through here, so a replay can replace
-//! it.
+//! Appends to the *journal* of a running case: the log of all that happens in one attempt. Responses, clock readings
+//! and other non-deterministic values all pass through here, so that a replay can substitute the recorded ones.
 
 use std::sync::{Mutex, MutexGuard};
 
@@ -37,7 +37,7 @@ impl JournalWriter {
         self.playback.is_some()
     }
 
-    /// Only then does the journal keep its inputs, and the bytes of every call.
+    /// Whether the run is recorded. Only then does the journal keep its inputs, and the bytes of every call.
     pub fn is_recorded(&self) -> bool {
         self.recorded.is_some()
     }
@@ -64,7 +64,7 @@ impl JournalWriter {
     }
 
     pub fn into_events(self) -> Vec<RecordedEvent> {
-        // The loss of its service may have cut the last attempt short.
+        // The last attempt may not have been ended, if the service became unreachable.
         self.end_attempt();
         let journals = self.recorded.and_then(|it| it.into_inner().ok());
         journals.into_iter().flatten().flat_map(events).collect()

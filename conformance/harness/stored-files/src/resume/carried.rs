@@ -1,5 +1,5 @@
-//! A case as the state file carries it. The file is rewritten at every change, so the case is gzipped, and then in
-//! Base64.
+//! Packs the copy of a case that the state file of `--resume` holds. The file is rewritten at every change, so the copy
+//! is kept small: gzipped, and then encoded in Base64.
 
 use std::io::{self, Write as _};
 

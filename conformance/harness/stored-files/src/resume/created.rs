@@ -1,4 +1,5 @@
-//! The ledger of a suspended case.
+//! The resources that a case has created, in the form that the state file of `--resume` stores, so that a later process
+//! can delete them. At run time they are tracked in a [`Ledger`], the client's list of what the run owns.
 
 use std::collections::BTreeSet;
 

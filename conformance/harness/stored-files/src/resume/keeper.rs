@@ -22,9 +22,9 @@ use super::state::{CaseProgress, RunProgress, Stage, TargetIdentity, Waiting, ha
 use super::{CreatedResources, carried};
 use crate::resume::migration::{is_unchanged, migrate};
 
-/// The state file of `--resume`, shared by the running cases. If the file cannot be written, the store remembers that,
-/// and the run reports it at its end. Only an update after which the caller must send no further request returns that
-/// error too.
+/// The state file of `--resume`, shared by the running cases. If the file cannot be written, the store remembers the
+/// error, and the run reports it at its end. A method also returns the error if its caller must then stop sending
+/// requests.
 #[derive(Debug)]
 pub struct ResumeStore {
     file: StateFile,
@@ -38,7 +38,7 @@ struct Inner {
     failure: Option<String>,
     /// The cases that this process has resumed.
     resumed_ids: BTreeSet<String>,
-    /// The unfinished cases that neither the file nor the catalogue has.
+    /// The unfinished cases whose steps are neither in the file nor among the loaded cases.
     missing_ids: BTreeSet<String>,
 }
 
@@ -52,7 +52,7 @@ impl ResumeStore {
         let state = file.read()?;
         let state = state.unwrap_or_else(|| RunProgress { about: identity.clone(), ..RunProgress::default() });
         for ((member, theirs), (_, ours)) in state.about.members().into_iter().zip(identity.members()) {
-            // The file has no secret, and an access key may equal one.
+            // The file is written with secrets masked, and an access key may equal a secret, so mask both sides.
             if lookback_command::hide_secrets(theirs) != lookback_command::hide_secrets(ours) {
                 return Err(ResumeError::Foreign {
                     path: file.path().to_owned(),
@@ -70,8 +70,8 @@ impl ResumeStore {
         self.file.path()
     }
 
-    /// Puts the cases of the file into the corpus, where that lacks them or has changed them since they were suspended
-    /// or judged. Returns a note about each.
+    /// Puts the file's copy of each case into `corpus` (the loaded cases), if the case is missing there or has changed
+    /// since it was suspended or judged. Returns a note for the user about each such case.
     ///
     /// # Errors
     /// A case in the file is damaged.
@@ -79,23 +79,23 @@ impl ResumeStore {
         let inner = &mut *lock(&self.inner);
         let mut notes = Vec::new();
         for (id, entry) in &mut inner.state.cases {
-            let today = corpus.cases.iter().find(|it| it.id == *id);
-            // What a case has found belongs to its text.
+            let current = corpus.cases.iter().find(|it| it.id == *id);
+            // Saved findings refer to the steps of the saved copy, so a case that has any must keep that copy.
             let restarts = matches!(entry.stage, Stage::Open | Stage::Begun) && entry.findings.is_empty();
-            if let Some(case) = today.filter(|it| restarts || is_unchanged(it, &entry.hash)) {
+            if let Some(case) = current.filter(|it| restarts || is_unchanged(it, &entry.hash)) {
                 if entry.case.is_empty() && !restarts {
                     entry.case = carried::pack(case).map_err(|error| self.damaged(id, &error))?;
                 }
                 continue;
             }
             let (case, fate) = match entry.case.is_empty() {
-                true => migrate(id, entry, today),
+                true => migrate(id, entry, current),
                 false => (
                     carried::unpack(id, &entry.case).map_err(|error| self.damaged(id, &*error))?,
                     "this run keeps it was",
                 ),
             };
-            let change = today.map_or("is not in the catalogue", |_| "has changed");
+            let change = current.map_or("is not in the catalogue", |_| "has changed");
             if !id.starts_with(GENERATED) {
                 notes.push(format!("{id} {change}; {fate}"));
             }
@@ -115,8 +115,8 @@ impl ResumeStore {
         }
     }
 
-    /// Registers cases of this invocation, and the prefix of its resource names. It writes nothing to the file before
-    /// that.
+    /// Registers the cases of this invocation, and the prefix of its resource names. Nothing is written to the file
+    /// before this call.
     ///
     /// # Errors
     /// The file cannot be written.
@@ -204,13 +204,13 @@ impl ResumeStore {
         })
     }
 
-    /// Saves a failure of a case that goes on.
+    /// Saves a failure of a case that is still running.
     pub fn record_failure(&self, id: &str, failure: &Findings) {
         self.note_in_entry(id, |entry| entry.keep_findings(failure))
     }
 
-    /// Adds to the final result of a case what it has found before. A failure then replaces the saved verdict, which
-    /// lacks what second runs and probes of the service have added.
+    /// Adds the saved findings of a case to its final result. A failed result then replaces the saved verdict, which
+    /// lacks what reruns and later checks of the service have added.
     pub fn with_kept_findings(&self, latest: CaseResult) -> CaseResult {
         let result = match lock(&self.inner).state.cases.get(&latest.id) {
             Some(entry) => entry.with_kept_findings(latest),
@@ -233,7 +233,7 @@ impl ResumeStore {
         all
     }
 
-    /// Saves what fails the run although it fails no case, and returns it with that of earlier invocations.
+    /// Saves problems that fail the run but belong to no case, and returns them with those of earlier invocations.
     pub fn with_earlier_found(&self, found: Vec<String>) -> Vec<String> {
         let mut all = lock(&self.inner).state.found.clone();
         all.extend(found);

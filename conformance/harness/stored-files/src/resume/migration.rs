@@ -1,4 +1,4 @@
-//! Migrates the files of `--resume` up to release 0.9.0, which have only a checksum of each case.
+//! Migrates `--resume` files of releases up to 0.9.0, which hold only a checksum of each case and no copy of it.
 
 use lookback_case_format::case::Case;
 use serde_json::Value;
@@ -10,13 +10,13 @@ pub fn is_unchanged(case: &Case, saved: &str) -> bool {
     hash(case) == saved || checksum(&case.source) == saved
 }
 
-/// Goes on with an entry whose case has changed to `today`, or is gone. Returns the case that stands for it, and what
-/// becomes of it.
-pub(crate) fn migrate(id: &str, entry: &mut CaseProgress, today: Option<&Case>) -> (Case, &'static str) {
-    let mut case = today.cloned().unwrap_or_else(|| Case::placeholder(id));
-    let fate = match (&entry.stage, today) {
+/// Handles an entry whose case has changed to `current`, or no longer exists. Returns the case to use, and a phrase
+/// that tells the user what happens to it.
+pub(crate) fn migrate(id: &str, entry: &mut CaseProgress, current: Option<&Case>) -> (Case, &'static str) {
+    let mut case = current.cloned().unwrap_or_else(|| Case::placeholder(id));
+    let fate = match (&entry.stage, current) {
         (Stage::Judged(_), _) => {
-            // Expectations must not take the verdict for one of today's text.
+            // The verdict belongs to the old steps, so an expectation file must not record it for the current ones.
             case.source = Value::Null;
             "it keeps its verdict"
         }

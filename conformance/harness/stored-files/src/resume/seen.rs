@@ -1,4 +1,5 @@
-//! What a case has found wrong counts until the run is over, whatever ends or repeats the case.
+//! Keeps the *findings* (wrong responses or items) of a case across the invocations of a resumed run. If a case sees a
+//! lost item, is interrupted, and passes when it starts again, it must still fail.
 
 use lookback_findings::finding::{Finding, Findings};
 use lookback_findings::verdict::{CaseResult, Verdict};
@@ -6,7 +7,7 @@ use lookback_judge::stored::reason::restore_kinds;
 
 use super::state::{CaseProgress, Stage};
 
-/// The position of what has happened to a case while it was suspended.
+/// The step position of a finding that arose while its case was suspended, such as a table that has disappeared.
 pub const WHILE_WAITING: &str = "steps/any";
 const NOT_FOUND_AGAIN: &str = "an earlier run of the case has found this";
 
@@ -20,7 +21,7 @@ fn has(findings: &[Finding], finding: &Finding) -> bool {
 impl CaseProgress {
     pub(super) fn keep_findings(&mut self, failure: &Findings) {
         let mut new = failure.counted();
-        // A check that was not made has no tier, and a later run may still make it.
+        // A finding without a tier (severity) is a check that could not be made. A later run may still make it.
         new.retain(|it| it.tier().is_some() && !has(&self.findings, it));
         self.findings.extend(new.into_iter().cloned());
     }
@@ -31,13 +32,13 @@ impl CaseProgress {
         }
         if let Stage::Judged(saved) = &mut self.stage {
             *saved = result.into();
-            // The next invocation deletes them.
+            // The next invocation deletes the leftover resources.
             saved.leftovers.clear();
         }
     }
 
-    /// Adds the findings that the latest result of the case lacks. A case that waits fails at once only for wrong
-    /// items.
+    /// Adds the saved findings that the `latest` result lacks, and fails it. A suspended case stays pending, unless
+    /// those findings show wrong items.
     pub fn with_kept_findings(&self, latest: CaseResult) -> CaseResult {
         let mut all = latest.failure.clone().unwrap_or_default();
         let mut forgotten = Findings(self.findings.clone());
@@ -47,11 +48,11 @@ impl CaseProgress {
         if forgotten.0.is_empty() || can_wait {
             return latest;
         }
-        // A table is lost between two runs of its case, and not in one.
-        let is_of_a_run = forgotten.0.iter().any(|it| it.step.position != WHILE_WAITING);
+        // A table that disappeared during a suspension was not found by "an earlier run", so it gets no such reason.
+        let is_from_earlier_run = forgotten.0.iter().any(|it| it.step.position != WHILE_WAITING);
         let reason = match latest.verdict {
             Verdict::Fail => latest.reason.clone().map(|it| it.text),
-            _ => is_of_a_run.then(|| NOT_FOUND_AGAIN.to_owned()),
+            _ => is_from_earlier_run.then(|| NOT_FOUND_AGAIN.to_owned()),
         };
         all.0.append(&mut forgotten.0);
         latest.failed(all, reason)

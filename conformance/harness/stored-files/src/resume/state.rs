@@ -27,7 +27,7 @@ pub struct RunProgress {
     /// The throttles of all invocations.
     #[serde(default, skip_serializing_if = "Throttles::is_empty")]
     pub throttles: Throttles,
-    /// What fails the run although it fails no case, in words.
+    /// Descriptions of problems that fail the run but belong to no case.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub found: BTreeSet<String>,
 }
@@ -52,7 +52,7 @@ fn read_endpoint<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<St
 }
 
 impl TargetIdentity {
-    /// What identifies the service in a URL. A user and a password do not, and must not be stored.
+    /// The URL without its user and password, which do not identify the service and must not be stored.
     pub fn endpoint_of(url: &str) -> String {
         let url = url.trim_end_matches('/');
         let Some((scheme, rest)) = url.split_once("://") else {
@@ -85,7 +85,7 @@ impl TargetIdentity {
 pub struct CaseProgress {
     /// The [`hash`] of the case when it started.
     pub hash: String,
-    /// That case, packed. The files of earlier releases lack it.
+    /// A gzipped copy of that case, in Base64. The files of earlier releases lack it.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub case: String,
     /// The prefix of the case's resource names (`${case}`); empty before the case starts.
@@ -168,7 +168,7 @@ pub fn hash(case: &Case) -> String {
 }
 
 pub fn checksum(value: &Value) -> String {
-    // A case that was suspended with bare names goes on with them.
+    // Earlier releases wrote `NAME` where a case has `${unique:NAME}`. Both must give the same checksum.
     let text = lookback_case_format::bind::without_unique_names(&value.to_string());
     format!("{:08x}", crc32fast::hash(text.as_bytes()))
 }

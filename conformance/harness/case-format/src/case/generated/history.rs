@@ -1,5 +1,5 @@
-//! The ordinary history: what an everyday application does to its table, for the cases that take it through a recovery
-//! path.
+//! The *ordinary history*: a fixed series of writes like those of an everyday application. Cases send it to a table,
+//! back up, restore or export that table, and compare the items.
 //!
 //! A case file refers to it in three ways, which are spelled out when the file is loaded:
 //!
@@ -11,7 +11,8 @@
 //!
 //! With `"$history": "small table"`, the whole case does without the large items, which are half of its cost.
 //!
-//! Expectations do not notice a change of these writes, so one needs a new revision of the runner.
+//! The checksum of a case covers its expanded steps, so a change of these writes makes its entry in users' expectation
+//! files outdated.
 
 pub mod rounds;
 
@@ -47,12 +48,12 @@ struct Reference {
     index: Option<String>,
 }
 
-/// Whether a case of the catalogue with this id consists of the history.
+/// Whether the built-in case with this id consists of the ordinary history.
 pub fn is_history_id(id: &str) -> bool {
     id.contains("/ordinary-history")
 }
 
-/// Spells out the history in a case file, if that has a step with it.
+/// Expands every `$history` in a case file, if the file has a `$history` step.
 pub(in crate::case) fn expand(file: &mut Value) -> Result<(), Problem> {
     if !file.list("steps").iter().any(|it| it.is("call", HISTORY)) {
         return Ok(());
@@ -121,7 +122,7 @@ fn listed(reference: &Reference, is_small: bool) -> Option<Vec<Value>> {
     }
 }
 
-/// Both kinds of index, and each kind of projection and of key.
+/// The table's definition. It has global and local indexes, every projection type and every key type.
 fn definition() -> Value {
     let key = |name, role| json!({ "AttributeName": name, "KeyType": role });
     let attributes = [("pk", "S"), ("sk", "N"), ("team", "S"), ("score", "N"), ("badge", "B")];

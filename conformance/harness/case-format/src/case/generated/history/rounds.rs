@@ -1,8 +1,8 @@
-//! The writes of the ordinary history, and the items that they leave.
+//! The writes of the [ordinary history](super), and the items that the table holds after each round of them.
 //!
-//! Round 0 fills the table with more than a page. Each later round has every kind of write, and changes the same items
-//! again, so that a copy which shares a value with its source shows it. The partition key of an item says what happens
-//! to it.
+//! Round 0 fills the table with more than one Scan page. Each later round has every kind of write, and changes the same
+//! items again, which exposes a backup that shares memory with its source table. The partition key of an item says what
+//! happens to that item, as in `batch-deleted`.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -37,7 +37,7 @@ pub struct HistoryWrite {
     input: Value,
     /// The error with which it has to be rejected.
     pub error: Option<&'static str>,
-    /// The items that it names.
+    /// The keys of the items that the request writes, or tries to write.
     pub keys: Vec<HistoryKey>,
 }
 
@@ -91,8 +91,8 @@ static HISTORY: LazyLock<ApplicationHistory> = LazyLock::new(|| {
         } else {
             table.put_and_delete(round);
             table.update(round);
-            table.write_several(round);
-            table.write_in_vain(round);
+            table.write_batch_and_transaction(round);
+            table.write_rejected(round);
         }
         if round == LAST_ROUND {
             table.churn();
@@ -313,7 +313,7 @@ impl HistoryTable {
             self.update_to(trimmed, &format!("REMOVE {name}"), Value::Null);
         }
 
-        // Two versions of one item may have the same timestamp.
+        // Two quick updates, which may give two versions of the item the same timestamp.
         let tag = tags(round..=round);
         for hits in [2 * round - 1, 2 * round] {
             let values = json!({ ":one": number(1), ":tag": tag });
@@ -332,7 +332,7 @@ impl HistoryTable {
         self.send(UpdateItem, input, &[result], &[]);
     }
 
-    fn write_several(&mut self, round: usize) {
+    fn write_batch_and_transaction(&mut self, round: usize) {
         let put = [indexed("batch-put", round, round), indexed("batch-replaced", 0, round)];
         self.batch(&put, &[key("batch-deleted", round)]);
 
@@ -351,7 +351,7 @@ impl HistoryTable {
         self.send(TransactWriteItems, actions, &[put, updated], &[deleted]);
     }
 
-    /// More changes than a short log keeps, of one item and of the table.
+    /// Many changes, to one item and to the whole table, to expose a service that truncates its change log.
     fn churn(&mut self) {
         for version in 1..=VERSIONS_COUNT {
             let item = with(self.get("updated"), "v", number(version));
@@ -366,7 +366,7 @@ impl HistoryTable {
     }
 
     /// Writes that are rejected, and so must leave no trace.
-    fn write_in_vain(&mut self, round: usize) {
+    fn write_rejected(&mut self, round: usize) {
         let guarded = key("guarded", 0);
         let cancelled = plain("cancelled", round, round);
         let put = json!({ "Item": plain("guarded", 0, round), "ConditionExpression": IS_NEW });
