@@ -1,4 +1,5 @@
-//! The options that name the baseline of a gate, which are the same for every command.
+//! The options that name a *baseline*: the build of a service that a changed build (the *change*) is compared with, so
+//! that CI fails only on regressions. They are the same for every command.
 
 use clap::Args;
 use lookback_command::CommandError;
@@ -96,7 +97,7 @@ pub fn of_baseline(error: CommandError) -> CommandError {
     CommandError(format!("the baseline: {text}"))
 }
 
-/// The error for a baseline on which this run of the probe has created no table.
+/// The error for a baseline that could not create a table. `probe` is the result of the short test that has tried.
 pub fn creates_no_table(probe: CaseResult) -> CommandError {
     CommandError(format!(
         "the baseline cannot create a table ({}), so nothing can be compared; give a build that works",

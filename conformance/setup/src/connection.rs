@@ -133,7 +133,6 @@ impl At {
         let Some(keys) = environment.keys() else {
             return;
         };
-        // Records that the keys come from the environment.
         self.has_environment_keys = true;
         keys.access_key_id().clone_into(&mut self.access_key);
         keys.secret_access_key().clone_into(&mut self.secret_key);

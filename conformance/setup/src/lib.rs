@@ -1,4 +1,5 @@
-//! What the commands that work on a service share: the options that name it, its opening, and the clean-up of a run.
+//! Shared by the commands that test a service: the options that name the service, connecting to it or starting it, and
+//! cleaning up after the run.
 
 pub mod aws;
 pub mod baseline;

@@ -1,4 +1,8 @@
-//! Deletes what a run has created in a service that outlives it, however the run ends.
+//! Deletes what a run has created in a service that outlives it, such as AWS or an `--endpoint`, however the run ends.
+//!
+//! Every request passes through the run's *ledger*, which records the tables, backups and buckets that the run owns.
+//! [`supervise`] deletes them after the work, also after a panic or Ctrl-C. If anything is left, it prints a `lookback
+//! sweep` command that deletes the rest.
 
 use std::panic::{AssertUnwindSafe, resume_unwind};
 use std::sync::Arc;
@@ -43,10 +47,10 @@ pub struct OwnedRun {
     pub location: Option<crate::aws::Location>,
     /// The command that deletes what is left.
     sweep: String,
-    /// Whether the clean-up also searches the service's listings, for what requests beside the ledger or late ones have
-    /// created.
+    /// Whether the clean-up also searches the service's listings by prefix. That finds what the ledger has missed,
+    /// because a request bypassed it or took effect late.
     searches: bool,
-    /// With `--resume`: its suspended cases keep their resources.
+    /// With `--resume`: the file of suspended cases, whose resources must not be deleted.
     resume: Option<Arc<ResumeStore>>,
 }
 
@@ -157,7 +161,7 @@ impl OwnedRun {
             let limit = limit.saturating_sub(started.elapsed()).max(SEARCH_LIMIT_MIN);
             report = clean::clean(target, &filter, limit, |_| {}).await?;
         }
-        // The search has the last word on what it has seen.
+        // Add what the ledger's clean-up has left, unless the search has since deleted or reported it.
         for (resource, why) in cleanup.left {
             let (name, line_start) = (resource.to_string(), format!("{resource}:"));
             if !report.deleted.contains(&name) && !report.left.iter().any(|it| it.starts_with(&line_start)) {
@@ -281,11 +285,11 @@ impl Default for Completion {
 /// Runs `work` and then cleans up, also after an error, a panic or a signal. `work` is expected to end by itself after
 /// the first signal. A second one ends everything at once; if that hits `work`, there is no result.
 ///
-/// `signals` must be as old as the listener that ends `work`, so that both count alike.
+/// `signals` must have been created together with the listener that ends `work`, so that both count the same signals.
 ///
 /// # Errors
-/// The [clock](shared_clock) of a service was stopped. That has ended `work`, whose results would say nothing about the
-/// service.
+/// The service's [movable clock](shared_clock) could no longer be used, for example because someone else has moved it.
+/// That has ended `work`, whose results would say nothing about the service.
 pub async fn supervise<T>(
     runs: &[&OwnedRun],
     signals: Signals,
@@ -334,7 +338,8 @@ pub async fn supervise<T>(
     why_stopped.map_or(Ok((result, completion)), |why| Err(CommandError(why)))
 }
 
-/// Dropping the work waits for a started service that is stopping, which its supervisor sees to anyway.
+/// Exits the process after [`EXIT_LIMIT`]. Dropping the abandoned work could block until a started service has stopped,
+/// which is needless, because the service's supervisor stops it anyway.
 fn end_process_soon(has_no_ledger: bool) {
     if has_no_ledger {
         print_diagnostic(&format!(

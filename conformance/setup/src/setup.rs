@@ -1,5 +1,6 @@
-//! Opens the service that the options name: AWS, a started process, an endpoint, the embedded server or the in-process
-//! model.
+//! Connects to the service under test (the *target*), or starts it. The options name AWS, a command that starts the
+//! service, or an endpoint. Without any of them, the target is the reference model, behind an embedded server or called
+//! directly.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -53,7 +54,8 @@ pub struct Named<'a> {
     pub model: Settings,
     /// Whether each case gets a fresh model in this process, instead of the embedded server.
     pub in_process: bool,
-    /// The command keeps this log, because an incident may also be why the service cannot be opened.
+    /// The log of crashes and other incidents. The command owns it, because it is also needed if opening the service
+    /// fails.
     pub incidents: &'a IncidentLog,
 }
 
@@ -146,7 +148,8 @@ impl TargetSetup {
         }
     }
 
-    /// The guarded access of a run to a service that outlives it. `None` if the service ends with the run.
+    /// Wraps the target so that the run's resources are recorded, and deleted afterwards. `None` if the service ends
+    /// with the run, and needs no clean-up.
     pub fn own(&self, args: &AwsArgs, at: &At, prefix: &str) -> Option<OwnedRun> {
         let Some(target) = self.aws.clone() else {
             return at.endpoint.as_ref().map(|_| OwnedRun::on_endpoint(self.target(), prefix, at));
@@ -181,7 +184,7 @@ impl TargetSetup {
     /// # Errors
     /// The clock cannot be advanced, or time stands still for some caller.
     pub async fn check_shared_clock(&self, connection: &At) -> Result<(), CommandError> {
-        // A clock that Lookback moves is that of whole processes, and has its own proof.
+        // If Lookback moves the clock from outside, that affects the whole process, and is verified elsewhere.
         let is_proved = self.started.as_ref().is_some_and(|it| it.1.has_moved_clock());
         match self.is_reference || is_proved {
             true => Ok(()),

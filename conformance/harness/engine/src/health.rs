@@ -1,7 +1,7 @@
-//! Notices that a case has broken the target, so that the cases after it are not blamed.
+//! Notices that a case has broken the *target* (the service under test), so that the cases after it are not blamed.
 //!
-//! The target is broken if ListTables or ListBackups stops working for 15 s. The remaining cases are then
-//! indeterminate, so risky cases, such as malformed messages, run last and alone.
+//! The target is broken if a *probe* (ListTables or ListBackups) stops working for 15 s. The remaining cases on that
+//! process then get no verdict, so risky cases, such as those with malformed messages, run last and alone.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, Once, OnceLock};
@@ -61,8 +61,8 @@ impl Health {
         Self { probes: OnceCell::new(), suspects: Mutex::default(), broken: OnceLock::new(), instance }
     }
 
-    /// Before the first case, finds the listing operations that succeed. A target in this process gets no probes,
-    /// because each case has its own.
+    /// Before the first case, finds the listing operations that succeed. An in-process model gets no probes, because
+    /// each case has its own model.
     pub async fn choose_probes(&self, target: &dyn Target) {
         let choose = async || {
             let mut probes = Vec::new();
@@ -87,8 +87,8 @@ impl Health {
         self.instance.as_ref().is_some_and(|it| it.has_ended())
     }
 
-    /// Notes on a failure that the service was restarted during its case, and removes from it the output of the service
-    /// that may be about other cases.
+    /// Tidies up a failed result: adds a note if the service was restarted during the case, and removes the service's
+    /// output if it may be about other cases.
     pub fn review_output(&self, run: &mut CaseResult) {
         let Some(instance) = &self.instance else {
             return;
@@ -120,7 +120,8 @@ impl Health {
         }
     }
 
-    /// The loss of an instance becomes the result of its case, and the run continues on another instance.
+    /// If a process that Lookback has started becomes unreachable, only the current case loses its verdict, and the run
+    /// continues on another process. For any other service, the error ends the run.
     pub fn survive(&self, program: &Program, run: Result<CaseResult, TargetLost>) -> Result<CaseResult, TargetLost> {
         match run {
             Err(TargetLost(why)) if self.instance.is_some() => {
@@ -185,7 +186,7 @@ impl Health {
                 let reason = Some(why.into());
                 CaseResult { reason, ..run }
             }
-            // No broken service explains the wrong items that it has returned before.
+            // Wrong items keep their verdict: the service returned them while it still responded.
             Some(why) if (is_only_suspect || may_be_victim) && !run.has_wrong_items() => without_verdict(run, why),
             _ => run,
         }

@@ -1,13 +1,14 @@
-//! The engine of `check` and `explore`. It takes a [`Source`] of programs and a [`RerunPolicy`], and has
-//! [`lookback_runner`] send each program to a process of the service.
+//! The engine of `check` and `explore`: it decides which *program* (a test case, written by hand or generated) runs
+//! when, where and how often. It takes a [`Source`] of programs and a [`RerunPolicy`], and has [`lookback_runner`] send
+//! each program to a process of the service under test.
 //!
 //! | module | job |
 //! | --- | --- |
 //! | `run` | runs the programs of a source side by side |
-//! | [`pool`] | lends them the processes of the service, and replaces those that are spent |
+//! | [`pool`] | lends them the processes of the service, and replaces those that can no longer be trusted |
 //! | `health` | notices that a program has broken its process |
-//! | `second_run` | the one table of when a program runs again, and of what both results mean together |
-//! | [`baseline`] | decides whether a change is worse than its baseline |
+//! | `second_run` | decides when a program runs again, and what both results mean together |
+//! | [`baseline`] | decides whether a changed build of the service is worse than the build before the change |
 
 pub mod baseline;
 mod health;

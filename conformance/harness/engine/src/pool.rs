@@ -1,4 +1,5 @@
-//! The processes of one service. A program [leases](Pool::lease) one for as long as it runs.
+//! The processes of the service under test. A program (a test case) [leases](Pool::lease) a process for as long as it
+//! runs. Moving a clock or restarting a process would disturb every other program on it, so:
 //!
 //! | the service | its programs |
 //! | --- | --- |
@@ -6,8 +7,9 @@
 //! | has a movable clock, and Lookback has not started it | take turns on it |
 //! | was started by Lookback, and has a movable clock or can be restarted | each get a process |
 //!
-//! A further process is started only while a core is free, and only if each has a store of its own. One that has
-//! crashed or is spent is replaced before the next program gets it.
+//! A further process is started only while a core is free, and only if each process has its own data store. A process
+//! that has crashed or is *spent* (its store or clock can no longer be trusted) is replaced before the next program
+//! gets it.
 
 mod lease;
 mod process;
@@ -33,7 +35,7 @@ pub type TargetFactory = Arc<dyn Fn() -> Arc<dyn Target> + Send + Sync>;
 pub struct Pool {
     /// The service that the run began with.
     first: TargetFactory,
-    /// If Lookback has started that: what starts further processes, and the first one.
+    /// If Lookback has started the service: the launcher of further processes, and the first process.
     started: Option<(Launcher, Arc<Instance>)>,
     /// How many programs may each have a process; `None` if all share one.
     pub count_max: Option<usize>,
@@ -61,7 +63,7 @@ pub struct Pool {
 
 #[derive(Default)]
 struct State {
-    /// The processes that the next program may get, the last one first. A shared process stays here while it is lent.
+    /// The processes that can be lent, used as a stack. A shared process stays here while it is lent.
     available: Vec<Arc<Process>>,
     lent_count: usize,
     /// Set once a further process has shared the first one's store, or has failed to start.
@@ -126,9 +128,9 @@ impl Pool {
         Self { keeps_ports: true, ..self }
     }
 
-    /// For a run that has to end soon after its longest program, although the clock is real. No wait is repeated, and
-    /// programs about the rate limits run alone while the others wait, which those have to tolerate. This changes
-    /// nothing on a movable clock.
+    /// For a run on a real clock that has to end soon after its longest program. Second runs avoid long waits, and
+    /// programs that test rate limits run alone, so the others have to tolerate being paused. This changes nothing on a
+    /// movable clock.
     #[must_use]
     pub fn with_one_timeline(self) -> Self {
         Self { has_one_timeline: !self.has_movable_clock, ..self }
@@ -192,7 +194,8 @@ impl Pool {
                 self.returned.notified().await;
             }
             let mut lease = Lease::new(self, self.slots.acquire_new().await);
-            // The replacement of a shared process concerns everybody, whereas other starts go on side by side.
+            // While a shared process is being replaced, all programs have to wait, so the queue stays locked. Processes
+            // that are not shared can start concurrently.
             let _first_in_line = self.is_shared().then_some(first_in_line);
             if self.failed_start().is_none() && Box::pin(lease.make_usable(wanted)).await {
                 return Ok(lease);
@@ -240,8 +243,8 @@ impl Pool {
         Process::new(Some(instance))
     }
 
-    /// Starts a process. If that fails, programs go on with those that are left, of which the caller may hold one
-    /// (`has_fallback`).
+    /// Starts a process. If that fails, programs go on with the remaining processes. `has_fallback` says whether the
+    /// caller still holds one.
     async fn start(&self, has_fallback: bool) -> Option<Arc<Process>> {
         let (launcher, _) = self.started.as_ref()?;
         let started = match is_interrupted() {
@@ -288,8 +291,8 @@ impl Pool {
         }
     }
 
-    /// Stops every process of a started service, also those of [renewed](Self::renewed) pools, which completes its
-    /// incidents.
+    /// Stops every process of a started service, also those of [renewed](Self::renewed) pools. Only then is the
+    /// service's log of incidents complete, because a process may abort when it is stopped.
     pub async fn stop_all(&self) {
         if let Some((launcher, _)) = &self.started {
             launcher.stop_all().await;
@@ -325,7 +328,8 @@ impl Pool {
         Ok(Arc::new(renewed))
     }
 
-    /// Checks a service that all programs use while none of them runs, so that the next one is the only suspect.
+    /// Checks the health of a process that all programs use. Call this while none runs, so that a later breakdown can
+    /// be blamed on the next program.
     pub(crate) async fn check_health(&self, options: &Options) {
         let is_only_process = self.is_shared() || !self.is_started();
         if is_only_process && let Ok(lease) = self.lease().await {

@@ -1,4 +1,5 @@
-//! Runs the programs of a source side by side, each on a process from the pool, and then those that need a second run.
+//! The engine's main loop. It runs the programs (test cases) of a [`Source`] concurrently, each on a process from the
+//! pool, and then gives a second run to those that need one. Programs that may crash the service come last.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,9 +28,9 @@ pub struct Engine {
     pub(crate) policy: RerunPolicy,
     /// Each run has a number of its own, which makes the names of its resources unique.
     next_number: AtomicUsize,
-    /// The operations of which a request has got its connection closed.
+    /// The operations for which the service has closed a connection without responding.
     pub(crate) broken_operations: Mutex<BTreeSet<String>>,
-    /// What all runs of each program have lost, by its id, until its final result takes them.
+    /// The data losses that any run of a program has seen, by the program's id. They are moved into its final result.
     losses: Mutex<BTreeMap<String, Vec<SeenLoss>>>,
 }
 
@@ -54,7 +55,7 @@ struct Queued<'p> {
     number: usize,
 }
 
-/// Which runs go into the recording of `--record`, where the last run of a case decides its replay.
+/// Whether a run goes into the recording of `--record`. The last recorded run of a case decides its replay.
 #[derive(Clone, Copy, PartialEq)]
 pub(crate) enum Recorded {
     Always,
@@ -99,9 +100,9 @@ impl Engine {
         Ok(runs.into_iter().map(|run| run.result).collect())
     }
 
-    /// Runs the programs of a source, and tells `on_result` of each first result as it comes. Returns the final
-    /// results, sorted by id. Each has every loss that any run of its program has seen. Programs that may break the
-    /// service run last.
+    /// Runs the programs of a source, and calls `on_result` with the result of each first run as it comes. Returns the
+    /// final results, sorted by id. Each has every data loss that any run of its program has seen. Programs that may
+    /// break the service run last.
     ///
     /// # Errors
     /// A service that Lookback has not started has become unreachable. Running programs are abandoned.
@@ -154,7 +155,7 @@ impl Engine {
         });
         let (risky, mut safe): (Vec<_>, Vec<_>) = queued.partition(|it| may_break_target(it.program));
         if self.pool.is_shared() {
-            // Their waits then overlap with the rest.
+            // The programs that wait longest start first, so that their waits overlap with the other programs.
             safe.sort_by_cached_key(|it| {
                 let idle_s = estimated_idle_s(it.program) as u64;
                 (self.runs_alone(it.program), Reverse(idle_s))
@@ -163,8 +164,8 @@ impl Engine {
         (safe, risky)
     }
 
-    /// Whether the calls of others would count towards a rate that the program tests, and its own would get those
-    /// throttled. That is so for the catalogue's group of such cases, which take seconds.
+    /// Whether a program needs the shared process to itself, because it tests a rate limit: the calls of other programs
+    /// would count towards that rate, and would be throttled in turn. The cases `rate/*` take only seconds.
     fn runs_alone(&self, program: &Program) -> bool {
         program.id.starts_with("rate/") && self.pool.has_one_timeline && self.pool.is_shared()
     }
@@ -227,7 +228,8 @@ impl Engine {
         Ok(FirstRun { result, other_programs })
     }
 
-    /// Runs a program with the company that it asks for: at the same time on a shared process, and otherwise after it.
+    /// Runs a program together with the other programs that its circumstances list. They run concurrently on a shared
+    /// process, and otherwise before the program.
     pub(crate) async fn run_on(
         &self,
         lease: &Lease<'_>,

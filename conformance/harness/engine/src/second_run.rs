@@ -1,8 +1,8 @@
-//! The one table of when a program runs again, and of what both results mean together.
+//! Decides when a program (a test case) runs again, and what both results mean together.
 //!
-//! A second run explains a failure, which stands unless a cause of our own withdraws it. No row can withdraw a *loss*:
-//! the runner has appended that to the [record](lookback_reporting::losses), and [`Engine::run`] gives it back to the
-//! final result.
+//! A second run only explains a failure. The failure stands unless Lookback itself turns out to have caused it. No row
+//! can withdraw a *loss* (lost or wrong data): the runner has appended the loss to the
+//! [record](lookback_reporting::losses), and [`Engine::run`] adds it to the final result.
 //!
 //! | the first run | runs again | then |
 //! | --- | --- | --- |
@@ -11,16 +11,16 @@
 //! | was throttled above a limit whose rate it tests | alone, and paced | both [count](combined) |
 //! | has no verdict, by chance | alone | the second result counts |
 //! | has another verdict than expected, but no failure | alone | the second result counts |
-//! | failed unexpectedly | alone at the same time of day, and then beside its company | the [`explanation`] is added to the failure |
+//! | failed unexpectedly | alone at the same time of day, and then with the earlier and concurrent programs | the [`explanation`] is added to the failure |
 //! | has wrong items that are not expected | in the same way, unless that costs money or bulk data | the same |
 //! | passed, but was saved for a failure that comes and goes | as often as its file says | the first failure counts |
 //! | differs from a known loss only in its size | up to five times | it is expected if the size varies by chance ([`recount`]) |
 //!
-//! On a real clock, no explanation repeats a wait, and on [one timeline](crate::pool::Pool::with_one_timeline) only a
-//! paced run does.
+//! On a real clock, waits cost real time, so a failure is not explained if its program waits more than a few seconds.
+//! On [one timeline](crate::pool::Pool::with_one_timeline), only a throttled or flaky case may repeat a long wait.
 //!
-//! Within one run, the runner starts again after a write that may have been applied twice. Beside a baseline, the
-//! [trial](crate::baseline) repeats what differs.
+//! Two kinds of repetition are elsewhere. The runner starts a program again after a write that may have been applied
+//! twice. When two builds are compared, the [trial](crate::baseline) repeats what differs.
 
 mod clock;
 mod crash;
@@ -51,14 +51,16 @@ const UNEXPECTED_MAX: usize = 10;
 /// How many runs of a flaky case are made side by side.
 const CONCURRENT_REPEATS_MAX: usize = 10;
 
-/// Which rows of the table apply. That of throttles always does.
+/// Which rows of this module's table apply. The row for throttled cases always does.
 #[derive(Clone, Debug, Default)]
 pub struct RerunPolicy {
     /// Says which results are unexpected. Without it, none is.
     pub expectations: Option<Arc<expectations::Criteria>>,
-    /// A clock that Lookback moves is proved after each program, and is suspected before the service is.
+    /// If Lookback moves the service's clock: check after each program that the service still follows the clock, and
+    /// rule out a jump of the clock before blaming the service for a failure.
     pub doubts_clock: bool,
-    /// A crash fails only a program that has it alone too. Otherwise it fails each program that it ends.
+    /// If set, a crash fails only a program that also crashes the service when it runs alone. Otherwise a crash fails
+    /// every program that it cuts off.
     pub isolates_crashes: bool,
     /// A program that has lost its connection runs again, whatever is expected of it.
     pub repeats_lost_connections: bool,
@@ -92,7 +94,7 @@ enum SecondRunReason {
     FlakyCase,
 }
 
-/// What is left for the second runs that a verdict can do without.
+/// Limits the optional second runs, by their total time and by the number of results that have stayed unexpected.
 pub(crate) struct Budget {
     time: Duration,
     unexpected_count: usize,
@@ -215,7 +217,8 @@ impl Engine {
         Ok(())
     }
 
-    /// Runs a program again. Neither the recording nor the file of `--resume` forgets a first failure over that.
+    /// Runs a program again. If the `first` run has failed, the new result does not replace that failure in the
+    /// recording or in the file of `--resume`.
     async fn run_after(&self, program: &Program, first: &CaseResult) -> Result<CaseResult, TargetLost> {
         if first.failure.is_some() {
             return self.run_extra(program).await;
@@ -272,8 +275,8 @@ impl Engine {
     }
 }
 
-/// Two results of one program as one. A first failure stays, with what the second run has found beyond it. Otherwise
-/// the second result counts.
+/// Merges two results of one program. If the first run has failed, its failure stays, and gains the second run's
+/// findings at other steps. Otherwise the second result counts.
 fn combined(mut first: CaseResult, mut second: CaseResult) -> CaseResult {
     if let Some(Findings(findings)) = &mut first.failure {
         let of_second = second.failure.iter().flat_map(Findings::counted);

@@ -5,7 +5,7 @@ use lookback_case_format::case::Case;
 use lookback_case_format::program::Program;
 use lookback_runner::run::CaseResult;
 
-/// Programs to run, each known by its position. A source may spare the run a program that earlier results have made
+/// Programs to run, each identified by its position. A source can skip a program that earlier results have made
 /// needless.
 pub trait Source: Sync {
     fn programs(&self) -> Vec<&Program>;
@@ -15,7 +15,7 @@ pub trait Source: Sync {
         Box::pin(std::future::ready(true))
     }
 
-    /// Takes note that a program has run, or was left out.
+    /// Called when a program has run, or was skipped (`None`).
     fn note_end(&self, _position: usize, _result: Option<&CaseResult>) {}
 }
 

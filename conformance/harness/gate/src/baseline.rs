@@ -1,7 +1,9 @@
-//! The gate of a change against its baseline, which gets the same work.
+//! The result of running the same tests on a changed build of a service (the *change*) and on the build before it (the
+//! *baseline*).
 //!
-//! A command finds *suspects*, which were worse on the change. It repeats them on both builds as the [`Trial`] asks,
-//! and lists the results in a [`Comparison`], from which the exit status and every report follow.
+//! A command finds *suspects*: results that were worse on the change. It repeats them on both builds until the
+//! [`Trial`] has decided whether that was chance. Each difference becomes an [`Entry`] of the [`Comparison`], with a
+//! *standing* such as worse or better. The exit status and every report follow from the comparison.
 
 mod incidents;
 mod page;
@@ -26,7 +28,8 @@ pub use promises::{ComparedPromise, PromiseCell};
 pub use trial::{Charge, Scope, Trial, Turn};
 pub use turns::Badness;
 
-/// A new feature can have many grave entries, which must not bury the rest of the report.
+/// A *grave* entry is a crash or wrong data at a request that the baseline was never sent. A new feature can have many,
+/// which must not bury the rest of the report.
 const GRAVE_IN_FULL_MAX: usize = 5;
 
 /// What a difference between the builds means, the most important first.
@@ -170,7 +173,8 @@ pub struct Comparison {
     pub evidence: Evidence,
 }
 
-/// A stored comparison has an undecided entry for whatever kept it from passing.
+/// The evidence of a comparison that is read from JSON. It can pass, because whatever kept the original from passing is
+/// among the entries.
 fn evidence_of_stored() -> Evidence {
     let mut evidence = Evidence::default();
     evidence.add_judged("the stored comparison", true);
@@ -185,13 +189,14 @@ pub struct Files<'a> {
 }
 
 impl Comparison {
-    /// Adds what was asked for and judged, without which a comparison does not pass. What is missing becomes an entry,
-    /// unless a regression may be its reason. The incidents of the change become entries too.
+    /// Adds the evidence of what was asked for and judged, without which a comparison does not pass. Each subject that
+    /// was not judged becomes an entry, unless there is a regression, which may be the reason. The incidents of the
+    /// change, such as crashes, become entries too.
     #[must_use]
     pub fn resting_on(mut self, evidence: Evidence) -> Self {
         self.entries.extend(evidence.incidents().groups().iter().map(incidents::entry));
-        let is_red = !self.with(BaselineStanding::Worse).is_empty();
-        let missing = evidence.missing().filter(|_| !is_red);
+        let has_regression = !self.with(BaselineStanding::Worse).is_empty();
+        let missing = evidence.missing().filter(|_| !has_regression);
         self.entries.extend(missing.map(|[subject, why, remedy]| {
             let entry = Entry::new(BaselineStanding::Undecided, subject);
             entry.with("why", why).with("to do", remedy)
@@ -224,12 +229,12 @@ impl Comparison {
         [self.failing(), grave, self.with(BaselineStanding::Accepted)].concat()
     }
 
-    /// The entries that pass, and that nobody should overlook.
+    /// Crashes and wrong data in checks that the baseline never reached. They pass, but nobody should overlook them.
     fn grave(&self) -> impl Iterator<Item = &Entry> {
         self.with(BaselineStanding::NewlyVisible).into_iter().filter(|it| it.is_grave)
     }
 
-    /// The other entries, by standing.
+    /// The passing entries that are not shown in full, by standing.
     fn passing(&self) -> impl Iterator<Item = (BaselineStanding, Vec<&Entry>)> {
         [
             BaselineStanding::Note,
@@ -252,7 +257,7 @@ impl Comparison {
         self.whole_evidence().decide().status()
     }
 
-    /// The verdict and the balance in one line.
+    /// The verdict and the numbers of entries, in one line.
     pub fn conclusion(&self) -> String {
         let verdict = match self.exit_status() {
             0 => "passed",
@@ -279,7 +284,7 @@ impl Comparison {
         text
     }
 
-    /// A test for each entry. What passes although it is wrong appears as skipped.
+    /// A JUnit test for each entry. What passes although it is wrong appears as skipped.
     pub fn tests(&self, command: &str) -> Vec<Test> {
         let passing = self.passing().flat_map(|(_, entries)| entries);
         let tests = self.in_full().into_iter().chain(passing).map(|entry| Test {

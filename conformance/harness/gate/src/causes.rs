@@ -1,7 +1,8 @@
 //! Ends a run whose work is random, such as that of `explore` or `soak`: prints which causes were not expected, writes
-//! them as JUnit, and updates the file of expectations.
+//! them as JUnit, and updates the *expectations* (the file of the service's known causes).
 //!
-//! A *cause* names a kind of defect without ids, times or values, so that it recurs in another run.
+//! A *cause* names a symptom without ids, times or values, such as `point in time: missing items`, so that another run
+//! can recognise it.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -36,7 +37,7 @@ pub struct Gate<'a> {
     unseen: BTreeSet<String>,
     /// The text of the updated expectations, and the number of their causes.
     update: Option<(String, usize)>,
-    /// What the file of the expectations had before the run, by which an update sees the changes of another run.
+    /// The text of the expectations before the run. An update needs it to merge the changes of a concurrent run.
     text_at_start: Option<String>,
     is_incomplete: bool,
     of_evidence: String,
@@ -69,7 +70,7 @@ impl<'a> Gate<'a> {
         })
     }
 
-    /// The expectations to read, unless there are none or this run writes the first.
+    /// The file of expectations to read. `None` if no file is named, or if this run is going to create it.
     ///
     /// # Errors
     /// The file is missing.
@@ -165,7 +166,7 @@ impl<'a> Gate<'a> {
             if status == 0 {
                 self.add("run", "outcome", Status::Passed, "");
             }
-            // Earlier results would hide the error.
+            // `junit::render` adds a test for the error only if no other test has failed.
             let is_bad = |it: &Test| matches!(it.status, Status::Unexpected | Status::NotJudged);
             if ended.is_err() && self.tests.iter().any(is_bad) {
                 self.add("run", "outcome", Status::NotJudged, &result);
@@ -200,7 +201,7 @@ impl<'a> Gate<'a> {
             let texts = texts.iter().copied().take(LINES_MAX).chain(more.as_deref());
             String::from_iter(texts.map(|text| format!("{label:<11} {text}\n")))
         };
-        // A run that does not pass may have stopped before it got to them.
+        // A run that does not pass may have stopped before it could see the expected causes.
         let shows_unseen = status == 0 && !self.options.update_expectations;
         let unseen = self.unseen.iter().filter(|_| shows_unseen);
         [

@@ -1,12 +1,14 @@
 //! Decides the exit status of `check`, `explore`, `soak` and `bench`.
 //!
-//! A command collects [`Evidence`]: each subject that the user has asked for with its [`Coverage`], and what was found.
-//! [`Evidence::decide`] is the only source of a [`Decision`], and so of status 0:
+//! Finding nothing is not enough to pass: a run whose restores all time out has found no wrong item, but has checked
+//! none either. So a command collects [`Evidence`]: what was found, and each *subject* that the user has asked for,
+//! such as point-in-time restores, with its [`Coverage`]. [`Evidence::decide`] is the only source of a [`Decision`],
+//! and so of status 0:
 //!
 //! | evidence | status |
 //! | --- | --- |
 //! | something unexpected was found, or a [loss](lookback_reporting::losses) or an [incident](lookback_reporting::incidents) has no excuse | 1 |
-//! | a subject is missing, a check was inconclusive, a loss is in doubt, or nothing at all was judged | 3 |
+//! | a subject was not judged (is *missing*), a check was inconclusive, a loss is in doubt, or nothing at all was judged | 3 |
 //! | every subject was judged, is not offered, or was left out by an option | 0 |
 //!
 //! Errors, signals and the clean-up can only make that status [worse](crate::outcome::worse).
@@ -20,14 +22,14 @@ use serde::{Deserialize, Serialize};
 
 use crate::outcome::{FAILED, NOT_JUDGED};
 
-/// What leaves out whatever the user has declared missing.
+/// For [`Coverage::LeftOut`]: the user has declared that the service lacks the subject.
 pub const LACKS: &str = "--lacks";
-/// What leaves out a subject whose gap a file of expectations lists.
+/// For [`Coverage::LeftOut`]: the file of known failures lists that the subject cannot be judged.
 pub const EXPECTATIONS: &str = "the expectations";
 /// The subject of `--persistent` and `--restart-cmd`.
 pub const RESTARTS: &str = "restarts";
 
-/// What a run has made of one subject, such as a recovery path. Of several tries, the first variant here counts.
+/// Whether a run has judged one subject, such as a recovery path. Of several tries, the earliest variant here counts.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Coverage {
@@ -35,7 +37,7 @@ pub enum Coverage {
     Judged,
     /// The service has refused this very subject.
     NotOffered,
-    /// Nothing excuses that it was not judged. `remedy` says what to type.
+    /// It was not judged, and there is no excuse for that. `remedy` tells the user what to do.
     Missing { why: String, remedy: String },
     /// This option, or this limit of the test setup, has narrowed what was asked for.
     LeftOut(String),
@@ -55,7 +57,7 @@ impl Coverage {
     }
 }
 
-/// What a run was asked for, has judged, and has found. Without any, it does not pass.
+/// What a run was asked for, has judged, and has found. Empty evidence does not pass.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Evidence {
     asked: Vec<(String, Coverage)>,
@@ -141,7 +143,8 @@ impl Evidence {
         if !missing.is_empty() && !self.has_found() {
             reasons.push(format!("not judged: {}", missing.join(", ")));
         }
-        // Without another reason, a loss counts even if the report claims to tell it elsewhere.
+        // Losses that the report describes as failures are not listed twice. But if there is no other reason, all
+        // losses count, so that a wrong `is_told` can never let the run pass.
         let losses = match reasons.is_empty() {
             true => self.losses.unexcused_groups(),
             false => self.losses.untold(),
@@ -159,8 +162,8 @@ impl Evidence {
         Decision { status, reasons }
     }
 
-    /// The last lines of a run: its incidents and losses, and if it has found nothing, what is missing and what to
-    /// type, and then [`Self::exclusions`].
+    /// The last lines of a run: its incidents and losses. If the run has found nothing, the missing subjects with their
+    /// remedies follow, and then [`Self::exclusions`].
     pub fn last_lines(&self, columns: Option<usize>) -> String {
         let missing = self.missing().filter(|_| !self.has_found());
         let lines = missing.map(|[subject, why, remedy]| {
@@ -170,12 +173,13 @@ impl Evidence {
         self.incidents_and_losses(columns) + &String::from_iter(lines) + &self.exclusions()
     }
 
-    /// The paragraphs on the incidents, and on the losses that the report does not tell elsewhere.
+    /// The paragraphs on the incidents, and on the losses that the report does not describe elsewhere.
     pub fn incidents_and_losses(&self, columns: Option<usize>) -> String {
         self.incidents.text(columns) + &self.losses.text(columns)
     }
 
-    /// One line on what a pass says nothing about. Empty if that is nothing, or if the run has found something.
+    /// One line with the subjects that were left out or are not offered, so that a pass is not overrated. Empty if
+    /// there are none, or if the run has found something.
     pub fn exclusions(&self) -> String {
         let mut groups = Vec::<(String, Vec<&str>)>::new();
         for (subject, coverage) in self.asked.iter().filter(|_| !self.has_found()) {

@@ -8,7 +8,7 @@ use lookback_command::{CommandError, print_diagnostic};
 
 /// How the names of files end that an editor, a merge or the user has set aside.
 const SET_ASIDE: [&str; 11] = ["~", "#", ".bak", ".orig", ".rej", ".old", ".swp", ".tmp", ".disabled", ".off", ".skip"];
-/// How the names of macOS's resource forks and of Emacs's locks begin. They end as the file does that they belong to.
+/// The prefixes of macOS's resource forks and of Emacs's lock files. Their names can end in `.json` too.
 const COMPANIONS: [&str; 2] = ["._", ".#"];
 
 /// What a folder and its subfolders hold, sorted by path.
@@ -32,8 +32,8 @@ impl Contents {
         Ok(contents)
     }
 
-    /// Like [`Self::of`], for a folder that the first finding creates. Its name may also be mistyped, so its absence is
-    /// said.
+    /// Like [`Self::of`], for a folder that does not exist until a first failure is saved in it. Its name may also be
+    /// mistyped, so a note is printed if it is missing.
     ///
     /// # Errors
     /// As for [`Self::of`].

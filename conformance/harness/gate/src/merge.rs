@@ -1,9 +1,9 @@
-//! Merges two updates of one file of expectations.
+//! A three-way merge of JSON, for two runs that update the same file of expectations (known failures) concurrently.
 
 use serde_json::Value;
 
-/// The text of `ours`, with what another run has changed between `base` and `theirs`. A file that does not exist has no
-/// text.
+/// The text of `ours`, plus what another run has changed between `base` and `theirs`. `None` stands for a file that
+/// does not exist.
 ///
 /// # Errors
 /// One of the texts is not JSON.

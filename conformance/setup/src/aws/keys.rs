@@ -1,4 +1,4 @@
-//! Refuses a run that would outlast its keys. It could neither finish nor delete its tables.
+//! Refuses a run on AWS that would outlast its temporary credentials. It could neither finish nor delete its tables.
 //!
 //! Credentials of a profile, a role or a sign-in are renewed during the run. Those in the environment are not.
 
@@ -12,7 +12,7 @@ use super::args::AwsArgs;
 /// What `aws configure export-credentials` and aws-vault set beside temporary keys.
 const EXPIRY_VARIABLE: &str = "AWS_CREDENTIAL_EXPIRATION";
 
-/// When the keys of the run expire, if they come from the environment and that says so.
+/// When the keys of the run expire, if both they and their expiry come from environment variables.
 pub(super) fn expiry(args: &AwsArgs) -> Option<Timestamp> {
     std::env::var_os("AWS_ACCESS_KEY_ID").filter(|_| args.profile_name.is_none())?;
     std::env::var(EXPIRY_VARIABLE).ok()?.parse().ok()

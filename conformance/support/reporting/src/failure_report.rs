@@ -90,7 +90,7 @@ pub struct FailureReport {
     /// The last event is the one that has shown the failure.
     pub events: Vec<Event>,
     facts: Vec<LabelledText>,
-    /// What was expected and what came, whose names and values the summary of a call keeps.
+    /// The expected and the wrong value. When a long call is summarised, the entries that mention their words are kept.
     sides: Vec<String>,
     /// Users copy these, so they are never shortened or wrapped.
     commands: Vec<LabelledText>,
@@ -217,8 +217,9 @@ fn look_alike_when_plain(expected: &str, wrong: &str) -> bool {
     plain::text(expected).ends_with(&plain::text(wrong)) || plain::confuses_arns(expected, wrong)
 }
 
-/// The failures of a report, which the caller has sorted by importance. The first few are rendered by `render_in_full`,
-/// the next are listed by their titles, and the rest are only counted. `advice` says how to see those.
+/// Renders all failures of a run, which the caller has sorted by importance. The first few are rendered by
+/// `render_in_full`, the next are listed by their titles, and the rest are only counted. `advice` says how to see
+/// those.
 pub fn listing(
     failure_reports: &[FailureReport],
     advice: &str,
@@ -246,7 +247,7 @@ pub fn listing(
     blocks.into_iter().map(|block| block + "\n").collect()
 }
 
-/// The line for the failure reports that a report does not list. It warns if one of them has a severe cause of its own.
+/// The line that counts the failures which are not listed. It warns if one of them is severe, and not a repetition.
 fn count_line(failure_reports: &[FailureReport], advice: &str) -> String {
     let worst = failure_reports
         .iter()

@@ -1,17 +1,18 @@
-//! The one count of what has gone wrong with a service as a whole, whichever case or program has met it.
+//! Records *incidents*: problems of a service as a whole, such as a crash, whichever test has run into them.
 //!
-//! Whoever notices an [`Incident`] adds it to the [`IncidentLog`] of the service. A command hands the log's
-//! [`Incidents`] to its evidence of a run, from which the exit status, the last lines, the JSON and JUnit take them.
+//! Whoever notices an [`Incident`] adds it to the [`IncidentLog`] of the service. At the end of a run, the exit status,
+//! the last lines of the output, the JSON and the JUnit report all read the log's [`Incidents`].
 //!
 //! | incident | fails the run |
 //! | --- | --- |
-//! | a process that has served ends, although Lookback has not stopped it | yes, whether or not that happens again |
+//! | a process that has answered requests ends, although Lookback has not stopped it | yes, whether or not that happens again |
 //! | it does not come back from a restart that it claims to survive | yes |
 //! | it aborts when Lookback stops it by SIGTERM | yes |
 //! | a job, a table or an index is still unfinished after days | yes |
 //! | Lookback leaves out something that it cannot judge on any run | no, it is only counted |
 //!
-//! An [`Excuse`] keeps a gate usable for a service with such a defect. An excused incident is still shown.
+//! An [`Excuse`], such as that the defect is already known, keeps an incident from failing the run. That keeps CI
+//! usable for a service with such a defect. An excused incident is still shown.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -104,8 +105,8 @@ impl Incident {
         self.excuse == Some(Excuse::Unproven)
     }
 
-    /// What all incidents have in common that may be the same defect. The title of a service's end varies with the
-    /// moment at which it comes, and with its name.
+    /// The key that groups incidents which may be the same defect. The title of a crash or an abort will not do,
+    /// because it varies with the moment and with the service's name.
     pub fn cause(&self) -> String {
         let cause = match self.kind {
             IncidentKind::Crash => "crashed",
@@ -214,8 +215,8 @@ impl Incidents {
         })
     }
 
-    /// Excuses what the baseline has had too, on the same work. The rest is unproven: only the trial of a gate can tell
-    /// it from chance.
+    /// For a changed build: excuses the incidents whose cause the `baseline` build has had too, on the same work. The
+    /// rest are `Unproven`, because only repeating them on both builds can rule out chance.
     #[must_use]
     pub fn beside(self, baseline: &Self) -> Self {
         let causes = BTreeSet::from_iter(baseline.iter().map(Incident::cause));

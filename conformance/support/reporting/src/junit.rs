@@ -1,11 +1,11 @@
-//! A run as JUnit XML.
+//! Renders the results of a run as JUnit XML, for a CI system.
 
 use std::time::Duration;
 
 pub use quick_junit::SerializeError;
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
-/// What a test means for the gate.
+/// The outcome of a test. JUnit shows `Unexpected` as a failure, and `NotJudged` as an error.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Status {
     Passed,

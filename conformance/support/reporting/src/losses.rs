@@ -1,13 +1,14 @@
-//! The one record of the items, backups and tables that a service has lost, or has returned wrong.
+//! Records *losses*: the items, backups and tables that a service has lost, or has returned wrong.
 //!
-//! The runner appends each [`Loss`] to the [`LossRecord`] of the service, before any policy has seen its result, and
-//! the record has no way to remove one. Second runs, expectations and the trial of a baseline may therefore make what
-//! they like of a result: the exit status and every report also read the record.
+//! A test's result may later be replaced or excused: by a second run that passes, by a file of known failures, or by a
+//! comparison with another build. Lost data must not slip through that way. So the runner first appends each [`Loss`]
+//! to the service's [`LossRecord`], which has no way to remove one, and the exit status and every report read that
+//! record too.
 //!
 //! | a loss | exit status |
 //! | --- | --- |
 //! | has an [`Excuse`] | 0 |
-//! | has a doubt, such as a jump of the clock that Lookback moves | 3 |
+//! | is in doubt, for example because Lookback's jump of the clock may have caused it | 3 |
 //! | has neither | 1 |
 
 use std::collections::BTreeMap;
@@ -151,14 +152,14 @@ impl Losses {
         self.unexcused().any(|it| it.doubt.is_none())
     }
 
-    /// Notes which of them the report tells elsewhere.
+    /// Marks the losses that the report already describes elsewhere, as failures. The others are *untold*.
     pub fn mark_told(&mut self, is_told: impl Fn(&Loss) -> bool) {
         for loss in &mut self.0 {
             loss.is_told |= is_told(loss);
         }
     }
 
-    /// One group for each cause that has no excuse, and that the report does not tell elsewhere.
+    /// One group for each cause that has no excuse, and that the report does not describe elsewhere.
     pub fn untold(&self) -> Vec<Group<'_>> {
         groups(self.unexcused().filter(|it| !it.is_told))
     }
@@ -173,7 +174,7 @@ impl Losses {
         groups(self.iter().filter(|it| it.excuse == Some(excuse)))
     }
 
-    /// A paragraph for each untold cause.
+    /// A paragraph for each of the [`Self::untold`] groups.
     pub fn text(&self, columns: Option<usize>) -> String {
         let mut text = String::new();
         for group in self.untold() {
@@ -187,7 +188,7 @@ impl Losses {
         text
     }
 
-    /// A JUnit test for each untold cause.
+    /// A JUnit test for each of the [`Self::untold`] groups.
     pub fn tests(&self, command: &str) -> Vec<Test> {
         let test = |group: Group<'_>| {
             let (status, kind) = match group.first.doubt {
@@ -211,7 +212,7 @@ impl Losses {
 
 /// The losses with one cause.
 pub struct Group<'a> {
-    /// One without a doubt, if there is one.
+    /// The example to show. A loss that is not in doubt is preferred.
     pub first: &'a Loss,
     case_count: usize,
 }

@@ -1,9 +1,13 @@
-//! Compares every field of the responses about tables and recoveries, the manifests and the export records of a random
-//! program.
+//! Compares every field of the responses about tables and recoveries, and of an export's manifests and records, while a
+//! generated test (a *program*) runs. For example, it notices a wrong `BillingMode` in DescribeBackup, although no step
+//! of the program checks that field.
 //!
-//! A second reference model, the [`Shadow`], gets the program's requests as the service accepts them, at the service's
-//! time. It gets no writes of items, which would double the cost of a run: what depends on items is tied to the files
-//! and to the writes.
+//! The expected values come from the [`Shadow`]: a separate instance of the reference model, Lookback's own DynamoDB.
+//! It gets each request that the service has accepted, at the service's time. It gets no item writes, which would
+//! double the cost of a run, so fields that depend on items are checked against the exported files and a log of the
+//! writes.
+//!
+//! Throughout these modules, `model` is the model's value, and `shown` is the service's.
 //!
 //! | module | job |
 //! | --- | --- |
@@ -14,12 +18,13 @@
 //! | `presence`, `values` | judge a field that only one of them has, and one that both have |
 //! | `report` | makes the finding of a wrong field |
 //! | `reads`, `listings`, `files` | descriptions, the entries of a listing, and the manifests |
-//! | `lifetimes` | the two lawful expiries of a SYSTEM backup, of which the service picks one |
+//! | `lifetimes` | the two allowed expiry times of a SYSTEM backup, of which the service picks one |
 //! | `writes` | what follows from the writes: the times of export records, and the count of a backup |
 //!
-//! A difference fails no case and ends none. It is one of the further findings of the check log, with an [`Assertion`]
-//! from which the shrinker makes an ordinary check. A comparison that could not be made is never taken for an equal
-//! one: the check log has its reason.
+//! A difference neither fails nor ends the program. It goes into the *check log* (the record of the checks that a run
+//! has made), with an [`Assertion`]: a pattern that the response should have matched. The shrinker turns that into an
+//! ordinary check of a saved test. A comparison that could not be made never counts as equal: the check log has the
+//! reason.
 
 mod classes;
 mod compare;
@@ -57,7 +62,7 @@ pub trait LiveService: Sync {
 
 pub enum FieldComparison {
     Equal,
-    /// With the differences that are new to the program.
+    /// Has only the differences that this program has not reported before, so it may be empty.
     Different(Vec<Finding>),
     NotMade(NotCompared),
 }

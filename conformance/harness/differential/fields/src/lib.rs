@@ -1,4 +1,5 @@
-//! Compares the responses of a service with those that the reference model gives to the same requests.
+//! Compares the responses of a service with those that the *reference model* (Lookback's own implementation of
+//! DynamoDB) gives to the same requests.
 //!
 //! | module | job |
 //! | --- | --- |

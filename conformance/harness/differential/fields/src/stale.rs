@@ -1,9 +1,12 @@
 //! Says what an eventually consistent read may return (ITEM-013): each item in any state that it has had since its
 //! table was created.
 //!
-//! A new model replays the changes of a program, and the read is sent to it after each. That gives all those states. A
-//! response that they explain is *stale*: its caller repeats the read, which has to become right. Any other response is
-//! judged as it is.
+//! For example, after `v = 1` and `v = 2`, a Scan may show the item with either value or not at all, but never with `v
+//! = 3`.
+//!
+//! To find those states, a new reference model replays the test's changes, and gets the read after each. A response
+//! that they explain is *stale*: the caller repeats the read, which has to become right eventually. Any other response
+//! is judged as it is.
 
 use std::time::Duration;
 
@@ -76,7 +79,7 @@ impl TableRead {
         parameters.iter().any(|it| self.options.has(it))
     }
 
-    /// Whether its items leave out some of what it has read, so that its counts may be stale although its items are
+    /// Whether the response may leave out some of what was read. Its counts can then be stale even if its items are
     /// not.
     fn is_partial(&self) -> bool {
         self.has_any(&PAGING) || self.has_any(&PROJECTING) || self.has_any(&FILTERING)

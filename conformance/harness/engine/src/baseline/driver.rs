@@ -1,4 +1,8 @@
-//! Takes the turns of the trial, while the command may still be adding samples.
+//! Runs the repetitions that a [comparison of two builds](super) needs, while the command may still be adding results.
+//!
+//! The command's *search* runs *samples* (cases or generated programs) on both builds. A result that is worse on the
+//! changed build is a *suspect*. The *trial* asks for *turns* (repetitions on both builds) until it has decided whether
+//! each suspect is real. The [`Driver`] has the command's [`Repeater`] run those turns.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard};
@@ -27,7 +31,7 @@ pub trait Repeater<R> {
         on_pair: impl FnMut(RunPair<R>),
     ) -> impl Future<Output = Result<bool, CommandError>>;
 
-    /// Stops all processes, which completes their incidents.
+    /// Stops all processes. Only then are the logs of incidents complete, because a process may abort at its stop.
     fn stop(&self) -> impl Future<Output = ()>;
 
     fn is_interrupted(&self) -> bool;
@@ -36,7 +40,7 @@ pub trait Repeater<R> {
 /// One comparison of two builds.
 pub struct Driver<'a, R: SampleRun> {
     suspects: Mutex<Suspects<'a, R>>,
-    /// Tells the turns that there is a new pair, or that the search has ended.
+    /// Wakes the loop that runs the turns when there is a new pair, or when the search has ended.
     has_news: Notify,
     is_search_paused: watch::Sender<bool>,
 }
@@ -65,7 +69,7 @@ impl<'a, R: SampleRun> Driver<'a, R> {
         self.suspects().trial().has_confirmed_regression()
     }
 
-    /// Waits while a suspect is likely to end the search.
+    /// Waits while the trial is confirming a likely regression, which would end the search.
     pub async fn until_search_may_go_on(&self) {
         let mut is_paused = self.is_search_paused.subscribe();
         // That fails only after the sender is dropped, and `self` has it.
@@ -139,7 +143,7 @@ impl<'a, R: SampleRun> Driver<'a, R> {
 
     /// Takes the turns that are due. Returns whether there were any.
     async fn take_turns(&self, builds: &impl Repeater<R>, has_search_ended: bool) -> Result<bool, CommandError> {
-        // To learn how many turns can run at once may take processes, which most comparisons never need.
+        // `turns_max` may start processes, which most comparisons never need, so first see whether any turn is due.
         if self.next_turns(1, has_search_ended).is_empty() {
             return Ok(false);
         }
@@ -162,8 +166,8 @@ impl<'a, R: SampleRun> Driver<'a, R> {
         Ok(true)
     }
 
-    /// Stops the builds, and repeats what may show the incidents of the change again. Call this last. The turns run one
-    /// at a time, because a log does not say which process has had an incident.
+    /// Stops the builds, and runs the trial for the change's incidents, such as crashes. Call this last. The turns run
+    /// one at a time, because a log does not say which process has had an incident.
     ///
     /// # Errors
     /// A build cannot be reached.

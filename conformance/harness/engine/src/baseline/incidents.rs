@@ -1,10 +1,12 @@
-//! Makes suspects of the incidents of the change, such as its crashes, because they too may come by chance. It sends
-//! nothing.
+//! Decides whether the *incidents* of a changed build, such as its crashes, are a regression. It sends no requests.
+//!
+//! A crash may come by chance, like a failed check. So the incidents with one cause become a *suspect*, and the
+//! [trial](super) repeats the work that led to them on both builds. Each repetition is a *turn*.
 //!
 //! | the change has | the suspect | its first turns run |
 //! | --- | --- | --- |
-//! | an incident that the baseline has not had, or not at that operation | passes only if the baseline shows it too | the samples that it has ended |
-//! | only more outages at the same operations | passes unless that recurs | the whole run |
+//! | an incident that the baseline has not had, or not at that operation | passes only if the baseline shows it too | the tests (*samples*) that the incident has cut off |
+//! | only more crashes or failed restarts, at the same operations | passes unless the excess recurs | the whole run |
 
 use std::collections::BTreeSet;
 
@@ -16,8 +18,8 @@ use super::{Job, SampleRun, Suspect, Suspects};
 
 /// A turn runs the samples of this many incidents of one suspect.
 const EXAMPLES_MAX: usize = 3;
-/// Once a regression has settled the exit status, incidents get no turns. If the baseline has none, this many are
-/// listed with it.
+/// Once a regression has settled the exit status, incidents get no turns. If the change has this many with one cause
+/// and the baseline has none, they are reported as worse without a trial.
 const LISTED_COUNT_MIN: usize = 3;
 
 /// The incidents of both builds.
@@ -27,7 +29,7 @@ pub struct Logs<'a> {
     pub change: &'a IncidentLog,
 }
 
-/// How many incidents each log has had at some time.
+/// The length of each log at some moment, such as the start of a turn.
 #[derive(Clone, Copy)]
 pub(super) struct Positions {
     baseline: usize,
@@ -43,9 +45,10 @@ impl Logs<'_> {
 /// The incidents with one cause that the change is accused of.
 pub(super) struct Accused {
     cause: String,
-    /// The operations at which the baseline is known to have them. Those do not count, or they would acquit a new one.
+    /// The operations at which the baseline already has such incidents. Incidents there are not counted, or a known
+    /// crash of the baseline would excuse a new crash at another operation.
     known_operations: BTreeSet<Option<String>>,
-    /// The samples that may show them alone.
+    /// The samples that may reproduce the incidents when they run alone.
     samples: BTreeSet<String>,
     is_outage: bool,
 }
@@ -55,7 +58,7 @@ impl Accused {
         incident.cause() == self.cause && !self.known_operations.contains(&incident.operation)
     }
 
-    /// How many of them a build has had from this position of its log on.
+    /// How many of these incidents a build has had from this position of its log on.
     fn badness(&self, incidents: &Incidents, position: usize) -> Badness {
         let later = incidents.iter().skip(position);
         Badness::of_count(later.filter(|it| it.fails() && self.covers(it)).count())
@@ -81,8 +84,8 @@ impl<R: SampleRun> Suspects<'_, R> {
         for incident in change.iter().filter(|it| it.fails()) {
             let cause = incident.cause();
             let (of_baseline, of_change) = (failing(&baseline, &cause), failing(&change, &cause));
-            // Other incidents come once in each process. And a repair may lead the change to a crash that the baseline
-            // would have too.
+            // Only the numbers of outages are comparable, because other incidents come once in each process. Even those
+            // are not if a fix has let the change get further, to a crash that the baseline might have too.
             let is_countable = incident.is_outage() && !self.has_uncompared_crash;
             let has_more = of_baseline.is_empty() || (is_countable && of_change.len() > of_baseline.len());
             if has_more && !self.trial().has_confirmed_regression() {
@@ -92,7 +95,7 @@ impl<R: SampleRun> Suspects<'_, R> {
         self.trial().next_turns(1, true).pop()
     }
 
-    /// Makes a suspect of the incidents that have the cause of `first`, unless they are one.
+    /// Makes a suspect of the incidents that have the cause of `first`, unless they already are one.
     fn accuse(&mut self, first: &Incident, of_change: Vec<&Incident>, of_baseline: &[&Incident]) {
         let operations = of_baseline.iter().map(|it| it.operation.clone());
         let mut known_operations = BTreeSet::from_iter(operations);
@@ -146,8 +149,8 @@ impl<R: SampleRun> Suspects<'_, R> {
         jobs
     }
 
-    /// Tells the trial how many incidents each build has had since the `start` of a turn. That is `None` if the turn
-    /// was not judged.
+    /// Gives the trial the number of incidents that each build has had since the `start` of a turn. `start` is `None`
+    /// if the turn could not be judged.
     pub(super) fn note_incident_turn(&mut self, turn: &Turn<Suspect>, logs: Logs<'_>, start: Option<Positions>) {
         let (baseline, change) = (self.with_accepted(logs.baseline), self.with_accepted(logs.change));
         for suspect in &turn.suspects {

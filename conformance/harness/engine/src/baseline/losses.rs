@@ -1,9 +1,10 @@
-//! Decides about the [losses](lookback_reporting::losses) of the change, in whichever run they were seen. It sends
-//! nothing.
+//! Decides what the [data losses](lookback_reporting::losses) of a changed build mean for its comparison with the
+//! baseline, in whichever run they were seen. It sends no requests.
 //!
-//! Only the trial can show that a loss is a regression. It cannot let one pass, though. That takes `--accept`, or a
-//! loss with the same cause on the baseline, or a baseline that has not got the same data back either. Any other loss
-//! leaves the gate without a verdict.
+//! For example, the changed build loses an item once, and never again in the repetitions of the [trial](super). That
+//! proves no regression, but it must not pass either, so the comparison ends without a verdict. A loss passes only with
+//! an *excuse*: `--accept` names it, the baseline has a loss with the same cause (symptom), or the baseline has not got
+//! the same data back either.
 
 use lookback_findings::finding::Tier;
 use lookback_gate::baseline::{BaselineStanding, Entry};
@@ -52,11 +53,11 @@ impl<R: SampleRun> Suspects<'_, R> {
         }
     }
 
-    /// The losses of the change, with their excuses. Those that none of the `entries` of the comparison stands for get
-    /// one.
+    /// Returns the losses of the change, with their excuses. Adds an entry for each unexcused loss that the report's
+    /// `entries` do not cover yet, and for each loss that `--accept` names by its cause.
     pub fn conclude_losses(&self, records: LossRecords<'_>, entries: &mut Vec<Entry>) -> Losses {
         let of_baseline = Losses::from_iter(records.baseline.losses());
-        let is_red = entries.iter().any(|it| it.standing == BaselineStanding::Worse);
+        let has_regression = entries.iter().any(|it| it.standing == BaselineStanding::Worse);
         let mut losses = records.change.losses();
         for loss in &mut losses {
             let accepted = &self.rules.accepted;
@@ -67,14 +68,14 @@ impl<R: SampleRun> Suspects<'_, R> {
             } else {
                 self.excused_causes.get(&loss.cause).copied()
             };
-            if loss.excuse.is_none() && !is_red {
+            if loss.excuse.is_none() && !has_regression {
                 loss.doubt.get_or_insert_with(|| UNPROVEN.to_owned());
             }
         }
         let mut losses = Losses::from_iter(losses);
         losses.mark_told(|loss| {
             let mut undecided = entries.iter().filter(|it| it.standing == BaselineStanding::Undecided);
-            is_red || undecided.any(|it| it.cases.contains(&loss.case) && it.sides.is_some())
+            has_regression || undecided.any(|it| it.cases.contains(&loss.case) && it.sides.is_some())
         });
         entries.extend(losses.untold().iter().map(entry));
         for group in losses.excused_by(Excuse::Accepted) {

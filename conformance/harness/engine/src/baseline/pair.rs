@@ -1,4 +1,5 @@
-//! The runs of one sample on both builds, and how they differ.
+//! The runs of one *sample* (a case or a generated program) on the baseline and on the changed build, and the checks in
+//! which they differ. One pair cannot rule out chance: that is the job of the [trial](super).
 
 use lookback_findings::finding::Tier;
 use lookback_gate::baseline::BaselineStanding;
@@ -13,13 +14,13 @@ pub trait SampleRun: Clone {
 
     fn results(&self) -> &CheckResults<Self::Defect>;
 
-    /// `None` unless it is the run of a case or a recovery program.
+    /// `None` unless the sample is a case or a generated recovery program.
     fn of_case(&self) -> Option<&CheckedRun>;
 
-    /// Whether it has ended without a verdict, and lacks results that `other` has.
+    /// Whether this run has ended without a verdict, and lacks results that `other` has.
     fn is_behind(&self, other: &Self) -> bool;
 
-    /// Whether a time-out, a throttle or the like has kept it from results.
+    /// Whether this run lacks results because of a time-out, a throttle or the like.
     fn was_unavailable(&self) -> bool;
 
     fn took_s(&self) -> f64;
@@ -29,8 +30,8 @@ pub trait SampleRun: Clone {
 
     fn is_crash(defect: &Self::Defect) -> bool;
 
-    /// Whether this run has got the value that is a defect of the run `wrong`. Its check may have passed all the same,
-    /// because what a check demands can depend on the rest of the response, or on earlier ones.
+    /// Whether this run has received the same value that counts as `defect` in the run `wrong`. This run's check may
+    /// still have passed, because what a check demands can depend on the rest of the response, or on earlier responses.
     fn has_same_value_as(&self, _wrong: &Self, _defect: &Self::Defect) -> bool {
         false
     }
@@ -123,10 +124,11 @@ impl<R: SampleRun> RunPair<R> {
     pub(super) fn repairs(&self, tier: Tier) -> Vec<Sighting<'_, R>> {
         let mut sightings = self.differences(&self.baseline, &self.change, tier);
         // A check in which one defect has given way to another is not repaired.
-        let mut left = self.defects_of_change(tier);
-        left.retain(|it| it.standing == BaselineStanding::NewlyVisible);
-        sightings.retain(|it| {
-            it.standing == BaselineStanding::Worse && left.iter().all(|left| left.difference.id != it.difference.id)
+        let mut remaining = self.defects_of_change(tier);
+        remaining.retain(|it| it.standing == BaselineStanding::NewlyVisible);
+        sightings.retain(|repair| {
+            repair.standing == BaselineStanding::Worse
+                && remaining.iter().all(|defect| defect.difference.id != repair.difference.id)
         });
         for sighting in &mut sightings {
             sighting.standing = BaselineStanding::Better;
@@ -156,7 +158,7 @@ impl<R: SampleRun> Sighting<'_, R> {
         self.difference.defects.iter().any(|it| R::is_crash(it))
     }
 
-    /// Whether it is wrong data or a crash, of which the other build has no result.
+    /// Whether the defect is wrong data or a crash, in a check that the other build has not made.
     pub fn is_grave_and_uncompared(&self) -> bool {
         self.difference.other.is_none() && (self.difference.tier == Tier::Data || self.is_crash())
     }
@@ -165,7 +167,7 @@ impl<R: SampleRun> Sighting<'_, R> {
         Suspect::Check(self.sample.to_owned(), self.difference.id.clone())
     }
 
-    /// The last step that a repetition needs. `None` if it needs them all, because the check is made along the way.
+    /// The last step that a repetition needs. `None` if it needs all steps, because the check is not tied to one.
     pub fn last_step(&self) -> Option<usize> {
         if self.difference.id.is_incidental() {
             return None;

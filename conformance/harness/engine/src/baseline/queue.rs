@@ -1,4 +1,9 @@
-//! Which suspects the trial gets and when, and what their turns run.
+//! Schedules the repetitions in a [comparison of two builds](super).
+//!
+//! A *suspect* is a result that was worse on the changed build. The *trial* repeats its *sample* (its case or generated
+//! program) on both builds, in *turns*, to rule out chance. Turns are expensive: if one defect shows in 200 generated
+//! programs, one proof is enough. So the queue holds back suspects with the same cause (symptom), and starts with the
+//! quickest.
 
 use std::collections::BTreeMap;
 
@@ -6,9 +11,10 @@ use lookback_findings::finding::Tier;
 use lookback_gate::baseline::{BaselineStanding, Charge, Scope, Trial, Turn};
 use lookback_judge::baseline::CheckId;
 
-/// How often a turn runs the sample of a suspect that has stayed away from an earlier turn. The worst run counts.
+/// How often a turn runs the sample of a suspect that did not recur in an earlier turn. The worst run counts.
 const RARE_RUNS: usize = 3;
-/// Such a crash gets as many runs as fit into this time, because it cannot pass until the baseline has crashed too.
+/// If that suspect is a crash, it gets as many runs as fit into this time, because the comparison cannot pass until the
+/// baseline has crashed too.
 const RARE_CRASH_TURN_S: f64 = 4.0;
 const RARE_CRASH_RUNS_MAX: usize = 16;
 
@@ -55,10 +61,10 @@ pub struct Job {
 pub(super) struct Accusation {
     /// `None` for an early end.
     pub tier: Option<Tier>,
-    /// Suspects with the same cause wait for each other. `None` if it waits for no other.
+    /// Suspects with the same cause are tried one after another. `None` if this suspect waits for no other.
     pub cause: Option<String>,
     pub is_crash: bool,
-    /// What its sample has taken on both builds.
+    /// How long its sample has taken, on both builds together.
     pub cost_s: f64,
     pub last_step: Option<usize>,
 }
@@ -73,7 +79,7 @@ impl Accusation {
     }
 }
 
-/// How often a turn runs a sample whose suspect has stayed away from an earlier turn.
+/// How often a turn runs a sample whose suspect did not recur in an earlier turn.
 pub(super) fn rare_run_count(is_crash: bool, cost_s: f64) -> usize {
     if !is_crash {
         return RARE_RUNS;
@@ -152,8 +158,8 @@ impl Queue {
         alike.map(|(suspect, _)| suspect)
     }
 
-    /// Gives waiting suspects to the trial: defects before early ends, and the quickest first, because earlier ones
-    /// need fewer turns.
+    /// Gives waiting suspects to the trial: defects before early ends, and the quickest first, because the trial needs
+    /// fewer turns to prove the suspects that it gets first.
     pub fn start_trials(&mut self) {
         let mut waiting = Vec::from_iter(std::mem::take(&mut self.waiting));
         waiting.sort_by(|(_, a), (_, b)| {
@@ -183,9 +189,9 @@ impl Queue {
             let is_defect = accusation.tier.is_some();
             is_defect && trial.recurs_often(suspect) && !trial.needs_whole_run(suspect)
         });
-        let (suspect, _) = recurring.min_by(|(one, a), (other, b)| {
+        let (suspect, _) = recurring.min_by(|(suspect_a, a), (suspect_b, b)| {
             let has_missed = |suspect| trial.has_missed_a_rerun(suspect);
-            let by_steadiness = has_missed(one).cmp(&has_missed(other));
+            let by_steadiness = has_missed(suspect_a).cmp(&has_missed(suspect_b));
             by_steadiness.then(a.cost_s.total_cmp(&b.cost_s))
         })?;
         Some(suspect)

@@ -1,5 +1,7 @@
-//! Tries the incidents that have ended a comparison before it had samples to repeat, such as a stale lock after the
-//! first kill.
+//! Handles a comparison of two builds that ends before any test has run.
+//!
+//! For example, the changed build does not start again after its first kill, because of a stale lock file. There is no
+//! test to repeat, so the [trial](super) only starts both builds again, to learn whether that *incident* was chance.
 
 use std::collections::BTreeSet;
 
@@ -10,9 +12,9 @@ use lookback_reporting::incidents::Incidents;
 
 use super::{Listing, Logs, Rules, Suspects};
 
-/// The incidents of the change with their excuses, after a trial whose turns only start both builds.
+/// Runs that trial, and returns the incidents of the changed build, each with its excuse if it has one.
 ///
-/// `start` does that once more. `accepted` is what `--accept` names. A signal ends the trial.
+/// `start` starts both builds once more. `accepted` is what `--accept` names. A signal ends the trial.
 ///
 /// # Errors
 /// Signals cannot be received.

@@ -1,7 +1,11 @@
-//! Keeps the pairs of runs, raises their suspects, and says how each difference stands. It sends nothing.
+//! The state of a [comparison of two builds](super). It sends no requests.
 //!
-//! Each check that is worse is a suspect of its own, so the grouping by causes has no part in the exit status, except
-//! through `--accept`.
+//! It keeps the runs of each *sample* (a case or a generated program) on both builds. Each difference in a check is a
+//! *sighting*. One that is worse on the changed build and does harm becomes a *suspect*, which the *trial* repeats to
+//! rule out chance. The *standing* of a difference is its final classification, such as worse, better or flaky.
+//!
+//! Each check that is worse is a suspect of its own, so the grouping by *cause* (symptom) does not affect the exit
+//! status, except through `--accept`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -42,14 +46,15 @@ pub type HarmTest<'a, R> = dyn Fn(&Sighting<'_, R>, &<R as SampleRun>::Defect) -
 
 pub struct Suspects<'a, R: SampleRun> {
     pub rules: Rules<'a, R>,
-    /// For each sample that is not forgotten: its first pair, and then those that have compared further checks.
+    /// For each sample that is not [forgotten](Self::forget): its first pair, and the later pairs that have compared
+    /// further checks.
     pairs: BTreeMap<String, Vec<RunPair<R>>>,
     /// How often the baseline may still run each sample in which it has lacked a result.
     retries_left: BTreeMap<String, usize>,
     pub(super) queue: Queue,
     /// The incidents that are suspects.
     pub(super) accused: BTreeMap<Suspect, Accused>,
-    /// What each sample has taken on both builds.
+    /// How long each sample has taken, on both builds together.
     pub(super) costs_s: BTreeMap<String, f64>,
     /// The checks of forgotten samples that either build has got wrong.
     pub(super) forgotten_defects: BTreeSet<Suspect>,
@@ -95,8 +100,8 @@ impl<'a, R: SampleRun> Suspects<'a, R> {
         self.pairs_of(sample).iter().find(|it| it.compares(check))
     }
 
-    /// Makes a regression without harm a note. Of any other, the harmful defects come first, because the first one
-    /// names it.
+    /// Downgrades a harmless regression to a note. Otherwise moves the harmful defects to the front, because the first
+    /// defect names the regression.
     pub(super) fn weighed<'p>(&self, mut sighting: Sighting<'p, R>) -> Sighting<'p, R> {
         if sighting.standing != BaselineStanding::Worse {
             return sighting;
@@ -157,7 +162,7 @@ impl<'a, R: SampleRun> Suspects<'a, R> {
         // A crash counts whatever the tier is.
         let mut defects = pair.defects_of_change(Tier::Wording).into_iter();
         self.has_uncompared_crash |= defects.any(|it| it.standing == BaselineStanding::NewlyVisible && it.is_crash());
-        // A defect that ends the sample says more than that it has ended.
+        // If the sample also has a regression, that says more than its early end, and is the only suspect.
         let ends_early = pair.change.is_behind(&pair.baseline) && self.regressions(pair).is_empty();
         if ends_early && !self.accepts_early_end(sample) {
             let accusation = Accusation {
@@ -172,17 +177,18 @@ impl<'a, R: SampleRun> Suspects<'a, R> {
         }
     }
 
-    /// If every regression is listed, no suspect waits for another with its cause.
+    /// The cause by which the queue groups a suspect. `None` if every regression has to be proven by itself.
     fn cause_in_queue(&self, name: impl FnOnce() -> Option<String>) -> Option<String> {
         (self.rules.listing != Listing::All).then(name)?
     }
 
-    /// Whether further runs may change how the differences of a sample stand.
+    /// Whether further runs may change the standing of a sample's differences.
     pub fn needs(&self, sample: &str) -> bool {
         self.queue.has_suspect_in(sample) || self.retries_left.contains_key(sample)
     }
 
-    /// Frees the memory of a sample that it no longer [needs](Self::needs).
+    /// Drops the runs of a sample that the comparison no longer [needs](Self::needs), and keeps only which checks were
+    /// wrong.
     pub fn forget(&mut self, sample: &str) {
         for pair in self.pairs.remove(sample).unwrap_or_default() {
             let runs = [&pair.baseline, &pair.change];
@@ -216,7 +222,8 @@ impl<'a, R: SampleRun> Suspects<'a, R> {
         }
     }
 
-    /// Tells the trial the results of a turn of [`Scope::Alone`]. There are no `pairs` if it was not judged.
+    /// Gives the trial the results of a turn (a repetition) of [`Scope::Alone`]. `pairs` is empty if the turn could not
+    /// be judged.
     pub(super) fn note_turn(&mut self, turn: &Turn<Suspect>, pairs: Vec<RunPair<R>>) {
         for suspect in &turn.suspects {
             let (mut of_baseline, mut of_change) = (None, None);
@@ -234,7 +241,8 @@ impl<'a, R: SampleRun> Suspects<'a, R> {
         }
     }
 
-    /// How bad a repetition is in what a suspect is about. `None` if it has not made that check.
+    /// Scores a repeated run, only in the respect in which the suspect was worse. `None` if the run has not made that
+    /// check.
     fn badness(&self, suspect: &Suspect, run: &R) -> Option<Badness> {
         let Suspect::Check(sample, check) = suspect else {
             let first = self.pairs_of(suspect.sample()?).first()?;
@@ -262,8 +270,8 @@ impl<'a, R: SampleRun> Suspects<'a, R> {
         accepted.contains(sample) || accepted.contains(&name_of_early_end())
     }
 
-    /// How it stands that the change has ended a sample earlier than the baseline. `None` if there is nothing to
-    /// report.
+    /// The standing of a sample that has ended earlier on the change than on the baseline. `None` if there is nothing
+    /// to report.
     pub fn early_end(&self, sample: &str) -> Option<BaselineStanding> {
         let first = self.pairs_of(sample).first()?;
         if first.change.is_behind(&first.baseline) && self.accepts_early_end(sample) {
@@ -297,7 +305,7 @@ impl<'a, R: SampleRun> Suspects<'a, R> {
         sightings
     }
 
-    /// How a difference stands after the trial. `None` if its proof was needless.
+    /// The standing of a difference after the trial. `None` if the queue has skipped its proof as needless.
     fn standing(&self, sighting: &Sighting<'_, R>) -> Option<BaselineStanding> {
         let mut pairs = self.pairs_of(sighting.sample).iter();
         let may_be_worse = sighting.is_grave_and_uncompared() && pairs.all(|it| it.baseline.was_unavailable());

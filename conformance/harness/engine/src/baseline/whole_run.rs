@@ -1,8 +1,11 @@
-//! Measures a repetition of the whole run, for the suspects that did not recur alone.
+//! Scores a repetition of the whole run on both builds. The [trial](super) asks for one if a *suspect* (a result that
+//! was worse on the changed build) did not recur when its test ran alone.
 //!
-//! A service that wears out fails in other samples each time, so every new defect counts that is at least as severe as
-//! the suspect. Each build is measured against the first runs. Against each other, one of two equal builds would be the
-//! only wrong one in every second turn, and the trial counts on at most one in four.
+//! For example, a service that leaks resources fails in different tests each time. So the score counts every new defect
+//! that is at least as severe as the suspect, wherever it occurs.
+//!
+//! Each build is scored against the first runs, and not against the other build. Otherwise, even between equal builds,
+//! the changed build could be the only wrong one in every second repetition, and the trial assumes at most one in four.
 
 use lookback_findings::finding::Tier;
 use lookback_gate::baseline::{Badness, BaselineStanding, Scope, Turn};
@@ -19,13 +22,13 @@ pub(super) struct WholeRun {
 
 #[derive(Default)]
 struct Tally {
-    /// The tier of each wrong check.
+    /// The tier (severity) of each newly wrong check.
     tiers: Vec<Tier>,
     early_end_count: usize,
 }
 
 impl Tally {
-    /// `tier` is that of a suspect, and `None` for an early end.
+    /// The score for a suspect of this `tier`, which is `None` if the suspect is an early end.
     fn badness(&self, tier: Option<Tier>) -> Badness {
         Badness::of_count(match tier {
             // Tiers are ordered from the most severe.
@@ -43,12 +46,13 @@ impl<R: SampleRun> Suspects<'_, R> {
         self.count(&mut whole.change, &pair.sample, change, baseline);
     }
 
+    /// Adds to `tally` what `run` gets wrong beyond the baseline's first run of this sample.
     fn count(&self, tally: &mut Tally, sample: &str, run: &R, of_other_build: &R) {
         let first = self.pairs_of(sample).first().map(|it| &it.baseline);
         let (results, no_results) = (run.results(), CheckResults::default());
         let differences = match first {
             Some(first) => results.worse_than(first.results(), self.rules.tier),
-            // Of a forgotten sample, only its defects are known.
+            // The sample's first runs were dropped to save memory. `is_unexplained` still knows their defects.
             None => results.differences(&no_results, self.rules.tier),
         };
         let other = first.unwrap_or(of_other_build);
@@ -70,13 +74,13 @@ impl<R: SampleRun> Suspects<'_, R> {
         }
     }
 
-    /// Whether a result is neither known from the first runs, nor tried alone.
+    /// Whether a wrong result is new: no dropped first run had it, and the trial does not repeat it alone.
     fn is_unexplained(&self, result: &Suspect) -> bool {
         let is_tried_alone = self.queue.has(result) && !self.trial().needs_whole_run(result);
         !is_tried_alone && !self.forgotten_defects.contains(result)
     }
 
-    /// Tells the trial the result of a turn. `whole` is `None` if that was not judged.
+    /// Gives the trial the scores of one repetition. `whole` is `None` if the repetition could not be judged.
     pub(super) fn note_whole_run(&mut self, turn: &Turn<Suspect>, whole: Option<&WholeRun>) {
         for suspect in &turn.suspects {
             let tier = self.queue.tier(suspect);

@@ -1,4 +1,5 @@
-//! One program's use of a process from the pool.
+//! A program's use of one process from the [`Pool`]. Before the program gets the process, the lease starts or replaces
+//! it if necessary. Dropping the lease gives the process back.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -40,7 +41,8 @@ impl<'a> Lease<'a> {
         Self { pool, process, has_process, target, slot }
     }
 
-    /// Starts a process if the lease has none, or one that has to be replaced. Returns false if it is left without any.
+    /// Starts a process if the lease has none, or if its process has to be replaced. Returns whether the lease has a
+    /// process afterwards.
     pub(super) async fn make_usable(&mut self, wanted: Wanted) -> bool {
         if self.pool.keeps_ports && self.has_process {
             self.revive().await;
@@ -58,7 +60,7 @@ impl<'a> Lease<'a> {
         self.has_process
     }
 
-    /// Gives a process whose ports stay the same another chance after it has broken.
+    /// In a pool that keeps its ports: restarts the process if it has ended, and forgets that it was found broken.
     async fn revive(&mut self) {
         if let Some(instance) = self.instance() {
             instance.revive().await;
@@ -86,7 +88,7 @@ impl<'a> Lease<'a> {
         if !pool.keeps_ports {
             return !pool.is_shared() || pool.state().lent_count == 1;
         }
-        // It keeps running, so its successor needs a store of its own.
+        // The old process keeps running, so its successor needs a separate store.
         let may_grow = !pool.is_shared() && !pool.state().cannot_grow;
         may_grow && pool.are_independent(instance).await
     }
@@ -135,12 +137,13 @@ impl<'a> Lease<'a> {
         &self.process.health
     }
 
-    /// Has the process replaced before another program uses it.
+    /// Marks the process as no longer trustworthy, so that the pool replaces it.
     pub(crate) fn spend(&self) {
         self.process.is_spent.store(true, Ordering::Relaxed);
     }
 
-    /// Notes that a program begins on the process, which makes it the company of others.
+    /// Notes that a program begins on the process, so that another program's failure can be reproduced together with
+    /// it.
     pub(crate) fn log(&self, program: &Program, time_of_day_s: Option<u32>) -> Arc<Program> {
         let circumstances = Circumstances { time_of_day_s, ..Circumstances::default() };
         let logged = Arc::new(program.under(circumstances));
@@ -149,7 +152,8 @@ impl<'a> Lease<'a> {
     }
 
     pub(crate) fn other_programs_of(&self, logged: &Arc<Program>) -> Vec<Arc<Program>> {
-        // A model in this process is new for each program.
+        // A target without a URL is an in-process model. Each program gets a new one, so no other program can affect
+        // it.
         match self.target.describe().url {
             Some(_) => self.process.other_programs_of(logged),
             None => Vec::new(),

@@ -10,7 +10,7 @@ use lookback_launch::started::Instance;
 use crate::health::Health;
 use crate::lock;
 
-/// How many other programs a failure is tried beside. Each try may take a new process.
+/// How many earlier and concurrent programs are kept for reproducing a failure. Each try may take a new process.
 const OTHER_PROGRAMS_MAX: usize = 8;
 
 pub(super) struct Process {

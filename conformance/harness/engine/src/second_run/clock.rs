@@ -1,11 +1,14 @@
-//! Suspects the clock that Lookback moves before it blames the service.
+//! Rules out Lookback's own moves of the clock before a failure is blamed on the service.
 //!
-//! A failure that a jump of the clock [may have caused](Doubts) counts only if it repeats in a careful run: its work
-//! gets real time, and its monotonic clocks jump too.
+//! For example, Lookback skips an hour while an export is still running, and the export then fails. A failure that such
+//! a jump [may have caused](Doubts) counts only if it repeats in a *careful run*. There, running work gets real time
+//! before the clock jumps, and if a token or a rate limit was to run out, the service's monotonic clocks jump too.
 //!
-//! A loss that goes away in a careful run may be a race of the service, or a defect that strikes only at times, so it
-//! stays in doubt. The tracer moves monotonic clocks only for Go, so for any other traced program a case that needs
-//! that is not judged.
+//! If data is lost in the first run but not in the careful run, the cause may also be a race or an intermittent defect
+//! of the service. So the loss is marked as doubtful, and the run does not pass.
+//!
+//! The *tracer*, one of Lookback's ways to move a process's clock, can move monotonic clocks only in Go programs. In
+//! any other traced service, a failure that needs them moved is not judged.
 
 use std::sync::Once;
 use std::time::Duration;
@@ -21,11 +24,11 @@ use crate::Engine;
 use crate::pool::Lease;
 use crate::run::Recorded;
 
-/// Work that outlasts this much real time is taken to wait for the clock.
+/// Work that is still running after this much real time is assumed to be waiting for the clock.
 const WORK_S_MAX: f64 = 20.0;
 
 impl Engine {
-    /// Runs a program at its time of day, and a second time if the clock may have failed it.
+    /// Runs a program at its time of day, and again with care if a jump of the clock may have caused its failure.
     pub(crate) async fn run_doubting_clock(
         &self,
         lease: &Lease<'_>,
@@ -49,7 +52,8 @@ impl Engine {
         if !self.policy.doubts_clock {
             return Ok(result);
         }
-        // The runner has proved a throttle on both clocks, and the limit may still be used up.
+        // Findings about a rate get no careful run: the runner has already confirmed the throttle on both clocks, and
+        // the rate limit may still be used up.
         let mut findings = result.failure.iter().flat_map(|it| &it.0);
         let has_failed = findings.any(|it| it.place != Place::Rate) && !lease.health().is_broken();
         if has_failed && instance.tracer_error().is_none() {
@@ -57,7 +61,7 @@ impl Engine {
                 Remedy::None => result,
                 Remedy::Impossible => with_unmoved_timers(result),
                 Remedy::Careful(care) => {
-                    // Without its second run, what the first has found would be lost.
+                    // The careful run ignores the deadline, because its result replaces that of the first run.
                     let options = Options { stops_at: None, ..options.clone() };
                     lease.seat().slot.release();
                     lease.wait_until(program.circumstances.time_of_day_s).await;
@@ -88,7 +92,7 @@ impl Engine {
     }
 }
 
-/// What can be done about the doubts that a run has raised.
+/// How to rule out that the clock has caused a failure. `None` means that the clock is not suspected.
 enum Remedy {
     None,
     Careful(Care),

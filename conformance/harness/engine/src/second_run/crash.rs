@@ -1,5 +1,8 @@
-//! Turns a crash into a failure: a request that has broken one instance, and then breaks a fresh one on which nothing
-//! else runs.
+//! Finds the program that is to blame for a crash of the service.
+//!
+//! Programs may share a process, so one crash can cut off several of them. Each runs again alone on a fresh process,
+//! and fails only if it breaks that process too. A *broken request* is one whose connection was closed without a
+//! response. An *outage* is a crash or a failed restart.
 
 use lookback_case_format::program::Program;
 use lookback_client::{Request, Target as _, shortened};
@@ -25,8 +28,8 @@ pub(super) fn met_broken_service(result: &CaseResult) -> bool {
 }
 
 impl Engine {
-    /// The result of a program that may have had an outage. A failed restart is its own, but a crash may be the work of
-    /// another.
+    /// Adjusts the result of a program during which the service went down. A failed restart fails the program. A crash
+    /// may be the fault of another program, so it leaves the program without a verdict if crashes are isolated later.
     pub(crate) fn with_outage(&self, result: CaseResult) -> CaseResult {
         let Some(failure) = result.check_log.outage.clone() else {
             return result;
@@ -69,7 +72,8 @@ impl Engine {
         })
     }
 
-    /// The failure, if the first request that broke on this instance is of an operation that has broken before.
+    /// The findings for the first broken request on this instance. `None` unless a request of the same operation has
+    /// broken before, because a single closed connection may be chance.
     fn crash(&self, instance: &Instance) -> Option<Findings> {
         let broken = instance.take_broken_requests().into_iter().next()?;
         let Request { operation, body, .. } = &broken.request;
@@ -88,7 +92,7 @@ impl Engine {
             response: Some(format!("none; {name} printed: {}", output(instance, &broken))),
             ..Finding::new(Place::Status, Wanted::words("a response"), Got::NoResponse { has_crashed })
         };
-        // Otherwise the case would pass under `--tier data`.
+        // Also report that the case has ended early. Otherwise it would pass under `--tier data`.
         let end = Kind::EarlyEnd(Verdict::Indeterminate);
         let why = match has_crashed {
             true => format!("the service crashes at {operation}"),
@@ -115,8 +119,8 @@ fn output(instance: &Instance, broken: &BrokenRequest) -> String {
 fn failed(program: &Program, mut run: CaseResult, failure: Findings) -> CaseResult {
     run.check_log.calls.fatal = failure.first().map(|it| it.operation().to_string());
     match &program.unspecified {
-        // No response counts against a service in such a case. A crash does, and as a failure it can be listed in
-        // expectations.
+        // In a case about unspecified behaviour, any response is allowed, and a closed connection is only recorded. A
+        // crash is still a failure, which expectations can then list.
         Some(why) if run.check_log.outage.is_none() => CaseResult {
             verdict: Verdict::Unspecified,
             reason: Some(format!("{why}; recorded at {}", lookback_findings::words::summary(&failure)).into()),

@@ -1,11 +1,12 @@
-//! Finds out when a failure happens, and says whether it stands.
+//! Runs a failed program again, alone and with the earlier and concurrent programs of its process, to learn what the
+//! failure depends on. That [`Explanation`] determines the [`Ruling`]: whether the failure counts against the service.
 //!
-//! | further runs show that it | explanation | ruling |
+//! | further runs show that the failure | explanation | ruling |
 //! | --- | --- | --- |
 //! | comes again alone | `Always` | stands |
-//! | passes alone, and fails beside some of the programs that were there | `Beside` | stands |
-//! | passes, both alone and beside those | `Sometimes` | stands |
-//! | nothing, because none has made that very check again | `Unknown` | stands |
+//! | goes away alone, and comes back with some of the other programs | `Beside` | stands |
+//! | goes away alone, and the other programs do not reliably bring it back | `Sometimes` | stands |
+//! | (nothing: the run alone did not get to the failed check) | `Unknown` | stands |
 //! | goes away when the clock is moved with care | `CausedByClock` | withdrawn |
 //! | goes away without an earlier write that the service had to reject, which is a failure of its own | `CausedByWrongWrite` | withdrawn |
 //! | may be the work of a moved clock, and no run can tell | `ClockInDoubt` | not judged |
@@ -23,13 +24,13 @@ use crate::Engine;
 use crate::pool::Lease;
 use crate::run::{Recorded, not_run};
 
-/// How often a failure has to stay away alone and come beside its company, before chance is ruled out.
+/// How often a program has to pass alone and fail with the other programs, before chance is ruled out.
 const ALTERNATIONS: usize = 2;
 
 #[derive(Clone, Debug)]
 pub enum Explanation {
     Always,
-    /// The fewest other programs that it needs.
+    /// The fewest other programs that the failure needs.
     Beside(Vec<Arc<Program>>),
     Sometimes,
     Unknown,
@@ -68,7 +69,7 @@ impl Explanation {
     }
 }
 
-/// What a further run has made of a check that had failed.
+/// How a check that had failed has turned out in a further run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Recheck {
     Failed,
@@ -90,7 +91,8 @@ impl Recheck {
         if has_passed { Self::Passed } else { Self::NotMade }
     }
 
-    /// Of all checks that `first` has failed: passed if any has, and else failed if any has.
+    /// Combines the rechecks of all checks that failed in `first`: `Passed` if any has passed, else `Failed` if any has
+    /// failed again.
     pub(super) fn of_all(first: &CaseResult, run: &CaseResult) -> Self {
         let findings = first.failure.iter().flat_map(Findings::counted);
         let failed = findings.filter(|it| it.tier().is_some());
@@ -101,8 +103,9 @@ impl Recheck {
 }
 
 impl Engine {
-    /// Finds out when a program fails. `other_programs` was there when it did, and `recheck` says what a run has made
-    /// of the failed check. Also returns the result of its run alone.
+    /// Finds out what a program's failure depends on. `other_programs` ran on the same process before or during the
+    /// failure, and `recheck` says how the failed check has turned out in a run. Also returns the result of the run
+    /// alone.
     ///
     /// # Errors
     /// The service has become unreachable.
@@ -129,12 +132,12 @@ impl Engine {
         Ok((explanation, alone))
     }
 
-    /// Runs a program once more, for a result that no file keeps.
+    /// Runs a program once more, without saving the result for `--record` or `--resume`.
     pub(super) async fn run_extra(&self, program: &Program) -> Result<CaseResult, TargetLost> {
         self.run_unrecorded(self.pool.lease().await, program).await
     }
 
-    /// Runs a program once more, where no other has left anything behind if the pool can see to that.
+    /// Runs a program once more, on a process that no other program has used, if the pool can provide one.
     ///
     /// # Errors
     /// The service has become unreachable.
@@ -155,8 +158,8 @@ impl Engine {
         Box::pin(self.run_on(&lease, program, number, &options, Recorded::Never)).await
     }
 
-    /// The fewest programs of `other_programs` beside which a program fails that has passed alone. `None` if they make
-    /// no difference.
+    /// For a program that has passed alone: reduces `other_programs` to those that make it fail. `None` if they do not
+    /// reliably do so.
     async fn fewest_other_programs(
         &self,
         program: &Program,
@@ -167,9 +170,9 @@ impl Engine {
         if needed.is_empty() || self.waits_long(program) || !self.fails_beside(program, &needed, recheck).await? {
             return Ok(None);
         }
-        // Most often one is enough, and most often the latest.
-        for one in needed.clone().into_iter().rev() {
-            let only = vec![one];
+        // Usually a single other program is enough, and usually it is the latest.
+        for candidate in needed.clone().into_iter().rev() {
+            let only = vec![candidate];
             if needed.len() > 1 && self.fails_beside(program, &only, recheck).await? {
                 needed = only;
             }

@@ -1,10 +1,11 @@
-//! Tells a known loss whose size varies by chance from one that has grown or is gone.
+//! Distinguishes a known loss of data whose size varies by chance from a loss that has grown or is gone.
 //!
-//! Expectations hold one sample of such a loss. So a case that differs from them only in how much it loses runs again,
-//! and the difference counts if it is the same each time, or is far beyond the spread of the runs.
+//! The expectations (the file of a service's known failures) record one run, say with 10 lost items. If the case loses
+//! 14 and then 16, that is chance. If it loses the same 11 every time, or 54, 60 and 63, the loss has grown.
 //!
-//! It runs up to five more times, and passes as flaky if its loss varies and has grown by no more than twice the
-//! spread.
+//! So a case that differs from the expectations only in how much it loses runs up to five more times. It passes as
+//! flaky once its runs differ, and the smallest growth is at most twice the *spread* (the largest growth minus the
+//! smallest).
 
 use lookback_findings::finding::Tier;
 use lookback_runner::run::{CaseResult, TargetLost, Verdict};
@@ -16,15 +17,15 @@ use crate::run::Ended;
 
 /// How often such a case runs again.
 const RECOUNTS: usize = 5;
-/// How many times the spread a loss has to grow by, if it varies.
+/// A loss that varies has really grown only if its growth exceeds this many times the spread.
 const SPREADS_MIN: u64 = 2;
 
 /// How the wrong items of a run differ from the known ones.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Deviation {
-    /// How many more there are, at places that had some.
+    /// How many more wrong items there are, at places that already had some.
     excess: u64,
-    /// Which they are, where that is known.
+    /// The checksums of the wrong items at those places, where they are known.
     items: Vec<u32>,
     /// How many of the known differences are gone.
     gone_count: usize,

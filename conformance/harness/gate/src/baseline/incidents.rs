@@ -1,11 +1,12 @@
-//! The incidents of a changed build, as entries of its comparison with the baseline.
+//! Turns the *incidents* of a changed build, such as its crashes, into entries of its comparison with the baseline. An
+//! incident fails the comparison unless it has an *excuse*, such as that the baseline has it too.
 
 use lookback_reporting::incidents::{Excuse, Group, Incident, IncidentKind, Incidents};
 
 use super::{BaselineStanding, Entry};
 
-/// Gives incidents that stand [beside](Incidents::beside) a baseline their final excuses. `tried` has the standing and
-/// the evidence of each that was a suspect of the trial.
+/// Replaces the provisional excuses from [`Incidents::beside`] by the verdicts of the trial, which has repeated the
+/// incidents on both builds. `tried` returns the verdict and its evidence, or `None` if the incident was not repeated.
 pub fn after_trial(
     mut incidents: Incidents,
     tried: impl Fn(&Incident) -> Option<(BaselineStanding, String)>,

@@ -1,4 +1,5 @@
-//! A comparison as HTML, for a page and for the job summary of GitHub Actions.
+//! Renders the comparison of a changed build with its baseline as HTML, for `--html` and for the job summary of GitHub
+//! Actions.
 
 use lookback_command::sanitised;
 use maud::{Html, html};
@@ -87,7 +88,8 @@ impl Comparison {
         lookback_page::document(&title, "", &html! { main { (self.section()) } })
     }
 
-    /// Markdown. Foreign text stands in blocks of HTML without line breaks, where Markdown has no meaning.
+    /// The job summary, in Markdown. Text from the service is put into HTML blocks without line breaks, so that it is
+    /// never interpreted as Markdown.
     pub(super) fn summary(&self, command: &str) -> String {
         let mut text = format!("### Lookback {command}\n\n**{}**\n\n", self.conclusion());
         let passing = self.passing().map(|(standing, entries)| {

@@ -1,4 +1,5 @@
-//! The promises before and after a change, with which every report of a gate opens.
+//! Renders the table at the top of a comparison of two builds. It has a row for each *promise* (a guarantee of
+//! DynamoDB, such as that a backup survives its table), and says whether the baseline and the changed build keep it.
 
 use lookback_command::sanitised;
 use lookback_reporting::lines::wrapped;
@@ -43,7 +44,7 @@ impl PromiseCell {
 }
 
 impl Comparison {
-    /// The headings of the two columns. Builds of one program need more than its name.
+    /// The headings of the two columns. If both builds have the same name, "baseline" and "change" are added.
     pub(super) fn column_headings(&self) -> [String; 2] {
         match self.baseline == self.change {
             true => ["baseline", "change"].map(|it| format!("{} ({it})", self.change)),
@@ -51,7 +52,7 @@ impl Comparison {
         }
     }
 
-    /// A line for each promise. Below one that has changed and is not kept now, it says why.
+    /// A line for each promise. If the answer has changed and the change does not keep the promise, the reason follows.
     pub(super) fn promises_text(&self, columns: Option<usize>) -> String {
         let rows = &self.promises;
         let Some(promise_width) = rows.iter().map(|it| it.promise.chars().count()).max() else {

@@ -1,4 +1,11 @@
-//! The table that says when one result is worse than another of the same check.
+//! Decides whether the result of one check is worse on a changed build (the *change*) than on its *baseline*, even if
+//! both results are wrong.
+//!
+//! For example, the baseline's restore lacks items `a` and `b`, and the change's restore lacks only `c`. The change has
+//! fewer wrong items, but it is worse, because it has lost an item that the baseline had right.
+//!
+//! A result is a set of wrong *places*, such as an item, an attribute or a field of a response. Each place falls under
+//! one row of this table:
 //!
 //! | what is compared | the change is worse if |
 //! | --- | --- |
@@ -7,18 +14,19 @@
 //! | what only follows from other items: a cursor, or an item that a recovery has passed on as it got it | the baseline has it right, and the change still has all the baseline's wrong items |
 //! | any other field, and whether a request is rejected | the baseline has it right, and the change has not |
 //!
-//! A loss is never paid for by a repair, whether it is that of an item, an attribute or an element. No row pays for
-//! another. What is wrong as a whole is wrong in every place below it: a build that lacks an item is not right about
-//! its attributes, and one that accepts an invalid request is not right about the message.
+//! A repair elsewhere never makes up for a lost item, attribute or element, and an improvement in one row never makes
+//! up for another row. What is wrong as a whole is wrong in every place within it: a build that lacks an item is not
+//! right about its attributes, and a build that accepts an invalid request is not right about the error message.
 //!
-//! The wrong items of a broken recovery are counted only if both builds have given it the same source. A restore that
-//! includes later writes has more of them once its source no longer loses those writes.
+//! If a recovery is already broken on the baseline, its wrong items are counted only if both builds had the same source
+//! table. For example, a restore that wrongly includes later writes has more wrong items once a fix stops the source
+//! table from losing those writes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Badness, BaselineStanding};
 
-/// A place within a result, from the whole to its part. The empty address is the whole result.
+/// The path to a place within a result, outermost part first. The empty address is the whole result.
 pub type Address = Vec<String>;
 
 /// The row of the table that applies to a wrong place.
@@ -30,8 +38,8 @@ pub enum BaselineRow {
         damage: Damage,
     },
     ResultSet,
-    /// It follows from other items, and is no defect of its own check. A build with wrong items may have it right by
-    /// luck, so their repair may uncover it.
+    /// The place only follows from other items, as a cursor does. A build with wrong items may have it right by luck,
+    /// so repairing those items may make it wrong.
     Derived,
     Field,
 }
@@ -42,11 +50,11 @@ pub enum Damage {
     Missing,
     /// It has another value.
     Changed,
-    /// Nothing is lost by it, as by an extra or a repeated one.
+    /// It is wrong, but nothing is lost: for example, it is extra or repeated.
     Other,
 }
 
-/// How many of a job's items have not come back right.
+/// How many items of a job, such as an import, have not come back right.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Loss {
     Nothing,
@@ -70,15 +78,18 @@ struct WrongPlace<T, D> {
     defect: D,
 }
 
-/// The result of one check. Each wrong place has a tier `T`, of which less is more severe, and a `D` that describes it.
+/// The result of one check. Each wrong place has a tier `T` (its severity, where less is more severe), and a
+/// description `D` of its defect.
 #[derive(Clone, Debug)]
 pub struct Checked<T, D> {
     wrong: BTreeMap<Address, WrongPlace<T, D>>,
-    /// The places that it says nothing about.
+    /// The places that the check has skipped.
     pub unchecked: BTreeSet<Address>,
-    /// All if the case or the job could not go on, and a part if the job is FAILED.
+    /// The loss that the service has reported openly: `All` if the case or the job could not go on, and `Part` if the
+    /// job is FAILED.
     pub admitted: Loss,
-    /// What its job has lost. It is wrong as a whole beside a result that admits to no more.
+    /// What the check's job has actually lost. If a compared result has `admitted` a loss that is no greater, this
+    /// result counts as wrong everywhere, so that reporting a failure is not worse than hiding it.
     pub loss_of_job: Loss,
 }
 
@@ -88,7 +99,7 @@ impl<T, D> Default for Checked<T, D> {
     }
 }
 
-/// The address, and that of everything which contains it.
+/// The address itself, and the address of every place that contains it.
 fn wholes(address: &[String]) -> impl Iterator<Item = &[String]> {
     (0..=address.len()).filter_map(|length| address.get(..length))
 }
@@ -117,9 +128,9 @@ impl<T: Copy + Ord, D> Checked<T, D> {
         }
     }
 
-    /// The same result for a comparison in which neither side is the baseline. Each wrong place gets its `symptom` as a
-    /// last part, and counts as a loss. So whatever only one result has is worse, and neither another defect nor a
-    /// repair pays for it.
+    /// Converts the result for a comparison of two services, of which neither is the baseline. Each wrong place gets
+    /// its `symptom` as the last part of its address, and counts as a loss. So any symptom that only one result has is
+    /// worse, whatever else the other result gets wrong.
     #[must_use]
     pub fn by_symptoms(self, symptom: impl Fn(&D) -> String) -> Self {
         let wrong = self.wrong.into_iter().map(|(mut address, place)| {
@@ -131,8 +142,8 @@ impl<T: Copy + Ord, D> Checked<T, D> {
         Self { wrong: wrong.collect(), unchecked: self.unchecked, ..Self::RIGHT }
     }
 
-    /// What only `other` gets wrong in the place of this result's `defect`, in a part of it, or in its whole. Both
-    /// results are [by symptoms](Self::by_symptoms).
+    /// A defect that only `other` has, at a place that equals, contains or is within the place of this result's
+    /// `defect`. Both results have to come from [`Self::by_symptoms`].
     pub fn rival_in<'a>(&self, other: &'a Self, defect: &D) -> Option<&'a D> {
         let mut own = self.wrong.iter();
         let (address, _) = own.find(|(_, it)| std::ptr::eq(&raw const it.defect, defect))?;
@@ -178,7 +189,7 @@ impl<T: Copy + Ord, D> Checked<T, D> {
         places.into_iter().map(|it| &it.defect).collect()
     }
 
-    /// How much of it is wrong in this tier or a more severe one.
+    /// How much of the result is wrong in this tier or a more severe one.
     pub fn loss(&self, tier: T) -> Loss {
         // The address of the whole comes first.
         match self.wrong.iter().find(|(_, it)| it.tier <= tier) {
@@ -188,8 +199,8 @@ impl<T: Copy + Ord, D> Checked<T, D> {
         }
     }
 
-    /// What it gets wrong and `other` does not, in `tier` or a more severe one: whether that is `Worse`, `Different` or
-    /// `NewlyVisible`, its most severe tier, and its defects in that order.
+    /// The defects that this result has and `other` does not, in `tier` or a more severe one. Returns their standing
+    /// (`Worse`, `Different` or `NewlyVisible`), their most severe tier, and the defects, the most severe first.
     pub fn beside<'a>(&'a self, other: Option<&'a Self>, tier: T) -> Option<(BaselineStanding, T, Vec<&'a D>)> {
         let scale = Scale { results: other.into_iter().chain([self]).collect(), tier };
         let regressions = other.into_iter().flat_map(|it| scale.regressions(self, it));
@@ -217,7 +228,8 @@ impl<T: Copy + Ord, D> Checked<T, D> {
         Some((standing, most_severe.tier, defects.collect()))
     }
 
-    /// How bad a repetition is beyond `baseline`, in the respect in which `suspect` is worse than that.
+    /// Scores this result of a repeated run. `baseline` and `suspect` are the results of the first runs, and only the
+    /// gravest respect in which `suspect` was worse counts. The score is zero unless it exceeds that of `baseline`.
     pub fn badness_beyond(&self, [baseline, suspect]: [&Self; 2], tier: T) -> Badness {
         let mut scale = Scale { results: vec![baseline, suspect], tier };
         let Some((respect, places)) = scale.regressions(suspect, baseline).into_iter().next() else {
@@ -232,7 +244,7 @@ impl<T: Copy + Ord, D> Checked<T, D> {
 type ComparedPlace<'a, T, D> = (&'a Address, &'a WrongPlace<T, D>);
 type Regression<'a, T, D> = (Respect, Vec<ComparedPlace<'a, T, D>>);
 
-/// Measures some results of one check, in the places that all of them have checked.
+/// Compares several results of one check, only in the places that none of them has skipped.
 struct Scale<'a, T, D> {
     results: Vec<&'a Checked<T, D>>,
     /// The least severe tier that counts.
@@ -251,17 +263,18 @@ impl<'a, T: Copy + Ord, D> Scale<'a, T, D> {
         self.places(result).filter(|(_, wrong)| matches!(wrong.row, BaselineRow::Item { .. } | BaselineRow::ResultSet))
     }
 
+    /// Whether `result` is wrong at this place, at a place that contains it, or everywhere (see `loss_of_job`).
     fn is_wrong_at(&self, result: &Checked<T, D>, address: &[String]) -> bool {
         let mut admitted = self.results.iter().map(|it| it.admitted);
         admitted.any(|it| it != Loss::Nothing && it <= result.loss_of_job)
             || wholes(address).any(|it| result.wrong.contains_key(it))
     }
 
-    /// Whether a place that is wrong in this way is a loss of something that `other` has.
+    /// Whether a defect of kind `row` at this address loses something that `other` still has.
     fn is_lost_beside(&self, other: &Checked<T, D>, address: &[String], row: BaselineRow) -> bool {
         let whole = address.split_last().map_or(address, |(_, whole)| whole);
         match row {
-            // A wrong value is more than none.
+            // A missing place is a loss even if `other` has a wrong value there.
             _ if row.is_missing() => {
                 let may_lack = |it: BaselineRow| it.is_missing() || it == BaselineRow::Derived;
                 let of_other = other.wrong.get(address);
@@ -272,7 +285,7 @@ impl<'a, T: Copy + Ord, D> Scale<'a, T, D> {
         }
     }
 
-    /// How bad `result` is, where `suspected` are the places in which a first run was worse than `other`.
+    /// Scores `result` in one respect. `suspected` are the places in which a first run was worse than `other`.
     fn badness(
         &self,
         [result, other]: [&'a Checked<T, D>; 2],

@@ -6,11 +6,11 @@ use lookback_reporting::lines::{Lines, wrapped};
 
 use super::{BaselineStanding, Comparison, Entry};
 
-/// How many entries are printed of a standing that passes.
+/// How many entries are printed for each kind of difference (standing) that passes.
 const ENTRIES_MAX: usize = 10;
 
 impl Entry {
-    /// The title, and where to see it.
+    /// The title, and the first case that shows the entry.
     pub(super) fn outline(&self) -> String {
         let title = match self.standing {
             BaselineStanding::Better => format!("this is fixed: {}", self.heading()),
@@ -23,14 +23,14 @@ impl Entry {
         }
     }
 
-    /// A line has room only for how to see it and how to accept it.
+    /// The entry as a failure report. If only the title is listed, its note names the case and the `--accept` option.
     fn failure_report(&self) -> FailureReport {
         let title = format!("{}: {}", self.standing.label(), self.heading());
         let mut failure_report = FailureReport::new(Severity::default(), title);
         failure_report.events.clone_from(&self.events);
-        if let Some(it) = &self.sides {
-            let builds = [("baseline", &*it.baseline), ("change", &it.change)];
-            failure_report.sides(&it.expected, &builds);
+        if let Some(sides) = &self.sides {
+            let builds = [("baseline", &*sides.baseline), ("change", &sides.change)];
+            failure_report.sides(&sides.expected, &builds);
         }
         let mut notes = Vec::from_iter(self.cases.first().map(|it| format!("--case {it}")));
         for (label, text) in &self.facts {
@@ -61,7 +61,7 @@ impl Entry {
         }
         for (label, text) in &self.facts {
             match label.as_str() {
-                // It is copied, so it must stay on one line.
+                // Users copy this option, so it must stay on one line.
                 "accept" => lines.command(label, text),
                 _ => lines.line(label, text),
             }
@@ -74,8 +74,8 @@ impl Entry {
 }
 
 impl Comparison {
-    /// The balance, the promises, the failure reports of the failing entries, the paths that have changed, and a line
-    /// for each other entry.
+    /// The conclusion, the promises, the failure reports of the failing entries, the recovery paths whose results have
+    /// changed, and a line for each other entry.
     pub fn text(&self, columns: Option<usize>) -> String {
         let mut text = format!("{}\n", self.conclusion());
         if let Some(deciders) = &self.decided_by {
@@ -86,8 +86,8 @@ impl Comparison {
         let notes = self.with(BaselineStanding::Note);
         if self.is_verbose {
             let notes = notes.iter().map(|it| it.failure_report());
-            let told = failure_reports.into_iter().chain(notes);
-            text.extend(told.map(|it| it.text(columns) + "\n"));
+            let in_full = failure_reports.into_iter().chain(notes);
+            text.extend(in_full.map(|it| it.text(columns) + "\n"));
         } else {
             text += &failure_report::listing(&failure_reports, "--html shows all", |it| it.text(columns));
         }

@@ -1,18 +1,24 @@
-//! The trial that `check`, `explore` and `soak` share: what to repeat, and what follows from it. It sends nothing.
+//! The *trial*: a statistical test of whether a changed build of a service (the *change*) is really worse than its
+//! *baseline*. It tells `check`, `explore` and `soak` what to repeat, and sends no requests itself.
 //!
-//! A *turn* runs suspects again on both builds, each in a new process if Lookback starts them. A suspect is first
-//! repeated alone. It is acquitted once the baseline does worse than the change. If it neither recurs often enough nor
-//! shows on the baseline, the whole run is repeated, because some defects need the work before them.
+//! A *suspect* is a result that was worse on the change once, such as a failed check. A *turn* repeats suspects on both
+//! builds, each in a new process if Lookback starts them. For example, the first suspect is proven if it fails on the
+//! change and passes on the baseline in six turns in a row. The verdict on a suspect is its *standing*.
 //!
-//! One proven suspect settles the exit status, so only one is repeated that often at a time. The others are then listed
-//! with it if they recur twice in a row. Of those that recur only at times, the quickest go first, and the rest wait.
+//! A suspect is first repeated alone. It is dismissed as flaky (`Unsteady`) once the baseline does worse than the
+//! change. If it neither recurs often enough nor shows on the baseline, the whole run is repeated, because some defects
+//! need the work before them.
+//!
+//! One proven suspect settles the exit status, so only one suspect at a time gets all the turns of a proof. After that,
+//! the others are reported as worse if they recur twice in a row. Of the suspects that recur only at times, the
+//! quickest go first, and the rest wait.
 //!
 //! # The risk
 //!
-//! The `k`th suspect gets `1 / (k (k + 1))` of the risk, and these shares add up to less than 1. So if the runs of both
-//! builds are independent and alike, a trial ends with `Worse` less than once in 1,000 times, however many suspects it
-//! has. In a trial that is red anyway, a result that is wrong by chance on both builds is listed too in at most 1
-//! of 64.
+//! The *risk* is the probability of a false alarm. The `k`th suspect gets `1 / (k (k + 1))` of it, and these shares add
+//! up to less than 1. So if the runs of both builds are independent and alike, a trial ends with `Worse` less than once
+//! in 1,000 times, however many suspects it has. Once a regression is proven, a result that is equally flaky on both
+//! builds is also reported as worse with a probability of at most 1/64.
 
 use std::collections::BTreeMap;
 
@@ -23,7 +29,7 @@ use super::turns::{Badness, Turns};
 const RISK: f64 = 0.001;
 /// How many turns show a suspect to be real, once another one has settled the exit status.
 const LISTING_TURNS: usize = 2;
-/// How many turns a suspect gets for each time that it has shown.
+/// How many turns a suspect gets for each time that it has been seen. Wrong data and crashes are *grave*, and get more.
 const TURNS_PER_SIGHTING: usize = 4;
 const TURNS_PER_GRAVE_SIGHTING: usize = 8;
 /// How many suspects that recur only at times are repeated at once. Each needs dozens of turns, and a turn lasts as
@@ -68,9 +74,9 @@ pub struct Turn<K> {
 struct Suspect {
     charge: Charge,
     scope: Scope,
-    /// Its place among the suspects of its scope, from 1.
+    /// Its place among the suspects of its scope, from 1. This is the `k` that determines its share of the risk.
     rank: usize,
-    /// Those of its present scope.
+    /// The turns in its present scope. The count starts again when the scope changes.
     turns: Turns,
     standing: Option<BaselineStanding>,
 }
@@ -120,8 +126,9 @@ impl<K: Ord + Clone> Trial<K> {
         });
     }
 
-    /// The next turns, which may run side by side, at most `count_max`. None is left once every suspect has its
-    /// standing, or waits for a repetition of a whole run that `has_ended` not yet.
+    /// At most `count_max` turns, which may run concurrently. `has_ended` says whether the first run is over, because
+    /// the whole run cannot be repeated before that. Empty if every suspect has its standing, or is waiting for that
+    /// end.
     pub fn next_turns(&self, count_max: usize, has_ended: bool) -> Vec<Turn<K>> {
         let mut open = Vec::from_iter(self.suspects.iter());
         open.retain(|(_, it)| self.standing_of(it).is_none());
@@ -133,9 +140,10 @@ impl<K: Ord + Clone> Trial<K> {
             intermittent_count += usize::from(is_intermittent);
             !is_intermittent || intermittent_count <= INTERMITTENT_MAX
         });
-        // Such a suspect is likely to make the whole run needless, or to join it.
+        // Repeating the whole run is expensive, so it waits for the suspects that may yet be proven alone, which would
+        // make it needless, or that may yet need it too.
         let comes_first = |it: &Suspect| it.turns.worse == 0 || it.turns.wrong_on_baseline == 0;
-        // A defect may be the reason why a verdict is missing.
+        // It also waits for defects if it would only be about missing verdicts, because a defect may be their reason.
         let has_defect = |suspects: &[(&K, &Suspect)]| suspects.iter().any(|(_, it)| it.charge != Charge::NoVerdict);
         let can_wait = alone.iter().any(|(_, it)| comes_first(it)) || (has_defect(&alone) && !has_defect(&whole));
         if has_ended && !whole.is_empty() && !can_wait {
@@ -158,8 +166,9 @@ impl<K: Ord + Clone> Trial<K> {
         turns.take_while(|it| !it.suspects.is_empty()).collect()
     }
 
-    /// Notes a suspect's turn: how bad the baseline and the change were, each [beyond](Badness::beyond) the baseline's
-    /// first run. `None` if one of them was not judged.
+    /// Records one turn of a suspect, and decides its standing if possible. `pair` has the scores of the baseline and
+    /// the change, each [beyond](Badness::beyond) the baseline's first run. It is `None` if either build was not
+    /// judged.
     pub fn note(&mut self, key: &K, scope: Scope, pair: Option<[Badness; 2]>) {
         let Some(suspect) = self.suspects.get_mut(key) else {
             return;
@@ -212,7 +221,7 @@ impl<K: Ord + Clone> Trial<K> {
         self.suspects.contains_key(key)
     }
 
-    /// `None` while it is open.
+    /// `None` while the suspect needs further turns.
     pub fn standing(&self, key: &K) -> Option<BaselineStanding> {
         self.standing_of(self.suspects.get(key)?)
     }
@@ -222,20 +231,20 @@ impl<K: Ord + Clone> Trial<K> {
         self.settled == Some(BaselineStanding::Worse)
     }
 
-    /// Whether a suspect has shown on the change alone, and so often that its remaining turns are likely to prove it.
+    /// Whether a suspect has recurred only on the change, and so often that its remaining turns are likely to prove it.
     pub fn recurs_often(&self, key: &K) -> bool {
         self.suspects.get(key).is_some_and(|Suspect { turns, .. }| {
             turns.worse > 0 && turns.wrong_on_baseline == 0 && 3 * turns.worse >= turns.tried
         })
     }
 
-    /// Whether a suspect has stayed away from a turn, so that its turns should do more work.
+    /// Whether a suspect has failed to recur in some turn, so that its further turns should do more work.
     pub fn has_missed_a_rerun(&self, key: &K) -> bool {
         let suspect = self.suspects.get(key);
         suspect.is_some_and(|it| it.turns.worse < it.turns.judged)
     }
 
-    /// Whether a suspect has not shown alone, so that only the whole run can repeat it.
+    /// Whether a suspect cannot be proven alone, so that the whole run has to be repeated for it.
     pub fn needs_whole_run(&self, key: &K) -> bool {
         (self.suspects.get(key)).is_some_and(|it| it.scope == Scope::WholeRun)
     }

@@ -1,4 +1,6 @@
-//! Whether the turns of one suspect are more than chance.
+//! The statistics of the trial. A *suspect* is a result that was worse on the changed build than on the baseline, and a
+//! *turn* repeats it on both builds. This module counts the outcomes of one suspect's turns, and says when they are too
+//! one-sided to be chance.
 
 use lookback_command::counted;
 
@@ -19,14 +21,15 @@ impl Badness {
         Self([count, 0, 0])
     }
 
-    /// Nothing, unless it is worse than `first`.
+    /// This badness if it exceeds `first`, and otherwise [`Self::NONE`].
     #[must_use]
     pub fn beyond(self, first: Self) -> Self {
         if self > first { self } else { Self::NONE }
     }
 }
 
-/// What the turns of a suspect have shown. The run that raised the suspicion is no turn: it was chosen for its result.
+/// What the turns of a suspect have shown. The run that raised the suspicion does not count: it was selected for its
+/// bad result, and would bias the test.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Turns {
     /// Including those in which a build was not judged.
@@ -50,20 +53,20 @@ impl Turns {
         }
     }
 
-    /// Whether the change alone was wrong in every turn.
+    /// Whether the suspect is *steady*: in every judged turn, the change was wrong and the baseline was not.
     pub fn is_steady(&self) -> bool {
         self.worse == self.judged && self.wrong_on_baseline == 0
     }
 
-    /// How many turns prove a steady suspect. Between equal builds, such a turn has a probability of `p (1 - p)`, at
-    /// most 1/4.
+    /// How many turns prove a steady suspect. If both builds fail with probability `p`, only the change fails in a turn
+    /// with probability `p (1 - p)`, which is at most 1/4.
     pub fn steady_count_for(risk: f64) -> usize {
         (1.5 / risk).log(4.0).ceil() as usize
     }
 
-    /// Whether equal builds get this far with a probability of at most `risk`, however often one looks. Two thirds of
-    /// it go to steady suspects. The rest goes to a sign test: a turn in which equal builds differ favours either with
-    /// 1/2.
+    /// Whether equal builds would give such turns with a probability of at most `risk`, even if this is asked after
+    /// every turn. Two thirds of the risk go to the test for steady suspects. The rest goes to a sign test: if equal
+    /// builds differ in a turn, each is the worse one with probability 1/2.
     pub fn are_proof(&self, risk: f64) -> bool {
         (self.is_steady() && self.worse >= Self::steady_count_for(risk))
             || (self.better == 0 && self.worse as f64 >= (3.0 / risk).log2())

@@ -1,4 +1,5 @@
-//! The recovery paths as subjects of evidence.
+//! The *recovery paths*: the ways to get items back, such as a backup or an export. A run has to say of each whether it
+//! was judged, is not offered by the service, or is missing from the results (see [`Coverage`]).
 
 use lookback_client::Operation::{
     self, CreateBackup, ExportTableToPointInTime, ImportTable, ListBackups, RestoreTableFromBackup,
@@ -12,8 +13,8 @@ pub struct Path {
     pub name: &'static str,
     /// What `--lacks` calls it.
     pub feature: &'static str,
-    /// A service that refuses one of these does not offer the path. If it refuses another, Lookback only cannot judge
-    /// it.
+    /// A service that does not implement one of these does not offer the recovery path. If it lacks another operation
+    /// that the test needs, the recovery path may exist, but Lookback cannot judge it.
     pub operations: &'static [Operation],
 }
 
@@ -32,7 +33,7 @@ pub const INCREMENTAL_EXPORT: Path = Path { name: "incremental export", feature:
 pub const IMPORT: Path = Path { name: "import", feature: "imports", operations: &[ImportTable] };
 
 impl Path {
-    /// Its coverage if a try has ended because the service does not implement `operation`.
+    /// The coverage of this recovery path if its test has ended because the service does not implement `operation`.
     pub fn without(self, operation: Operation) -> Coverage {
         match self.operations.contains(&operation) {
             true => Coverage::NotOffered,
@@ -41,7 +42,7 @@ impl Path {
         }
     }
 
-    /// It is not judged. The user can follow `advice`, or leave it out.
+    /// The coverage of this recovery path if it was not judged. The user can follow `advice`, or leave it out.
     pub fn missing(self, why: impl Into<String>, advice: &str) -> Coverage {
         Coverage::missing(why, format!("{advice}, or add --lacks {}", self.feature))
     }

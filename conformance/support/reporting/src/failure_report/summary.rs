@@ -1,4 +1,4 @@
-//! Shortens a long line of a failure report without losing what the failure report is about.
+//! Shortens a long line of a failure report, and keeps the parts that matter to the failure.
 //!
 //! A line is never cut off. Its long lists and items lose whole entries instead, and say how many: `[1, 2, … 23 more]`.
 //! The entries that stay are chosen by the [`Keywords`] of the failure report, so the attribute that differs and the

@@ -1,4 +1,8 @@
-//! The part of `corpus/api/fields.txt` that says how the responses and files of a recovery program are compared.
+//! Looks up how the fields of responses and export files are compared.
+//!
+//! `corpus/api/fields.txt` has a *section* for each structure, such as BackupDetails. Its *roots* say where responses
+//! have that structure. Each *row* gives a field's *class* (how its value is compared), its *presence* (when it has to
+//! be there), and the id of its rule.
 
 use std::sync::LazyLock;
 
@@ -29,7 +33,7 @@ fn joined_section(operation: Operation) -> Section {
     }
 }
 
-/// The sections about an operation or a file, each with its root there.
+/// The sections about an operation or a file, each with the path to its structure in that response or file.
 pub(super) fn sections_of(name: &str) -> impl Iterator<Item = (&'static Section, &'static str)> {
     let of_recovery = TABLE.sections.iter().filter(|it| it.topic == Topic::Recovery);
     let sections = of_recovery.chain(&*SECTIONS_OF_TABLE_CHANGES);

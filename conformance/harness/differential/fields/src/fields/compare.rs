@@ -1,5 +1,8 @@
-//! Walks a response of the service beside that of the model, down to the fields that only one of them has, or whose
-//! values differ.
+//! Walks through a response of the service (`shown`) and the reference model's response (`model`) in parallel, down to
+//! the fields that only one of them has, or whose values differ.
+//!
+//! The rules come from `corpus/api/fields.txt`. It has a *section* for each structure of a response, and in it a *row*
+//! for each field. A field is *open* if its right value is not known, and is then skipped.
 
 use std::collections::BTreeSet;
 
@@ -45,20 +48,20 @@ impl<'c> DescribedCall<'c> {
     }
 }
 
-/// The comparison of one description by one section of the table.
+/// The state of comparing one structure of a response, by the rules of its section.
 pub(super) struct DescriptionWalk<'w> {
     pub memory: &'w mut Memory,
     pub call: DescribedCall<'w>,
     pub section: &'static Section,
     pub described: Described<'w>,
     pub position: Position,
-    /// The variables in the selectors of `position`.
+    /// The variables used by the patterns that identify the list elements in `position`.
     pub variables: Vec<(String, VariableSource)>,
     pub found: &'w mut Vec<Finding>,
 }
 
 impl DescriptionWalk<'_> {
-    /// Does some work one part further down.
+    /// Runs `work` with the position moved down into `part`.
     pub fn within<T>(&mut self, part: Part, work: impl FnOnce(&mut Self) -> T) -> T {
         self.position.parts.push(part);
         let result = work(self);
@@ -71,7 +74,7 @@ impl DescriptionWalk<'_> {
         self.section.row(&self.position.path())
     }
 
-    /// Compares what the two have at the current position.
+    /// Compares the model's and the service's values at the current position.
     pub fn compare(&mut self, model: Option<&Value>, shown: Option<&Value>) {
         let [model, shown] = [model, shown].map(|value| value.filter(|it| !it.is_null()));
         if self.is_open() {

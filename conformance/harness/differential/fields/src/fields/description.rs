@@ -30,7 +30,7 @@ pub fn arn_of(description: &Value) -> Option<&str> {
     paths.iter().find_map(|it| description.text(it))
 }
 
-/// The identities with which a model has the account and the region of this ARN.
+/// The identities that give a reference model the account and the region of this ARN.
 pub fn identities_of(arn: &str) -> Identities {
     match *Vec::from_iter(arn.split(':')) {
         [_, _, _, region, account, _] if account.len() == 12 => Identities::new(account, "", region),
@@ -52,7 +52,7 @@ pub fn changed_table(request: &Request) -> Option<&str> {
 /// The backup, job or table that the model and the service both describe.
 #[derive(Clone, Copy)]
 pub(super) struct Described<'d> {
-    /// The model's ARN of it.
+    /// Its ARN in the model.
     pub arn: &'d str,
     /// The model's id of its table. Unlike the ARN, this tells a table from an earlier one of the same name.
     pub table_id: &'d str,

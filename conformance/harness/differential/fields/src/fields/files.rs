@@ -1,4 +1,7 @@
-//! Compares the manifests of an export with those of the model, and with its data files.
+//! Compares the manifests of an export with those of the reference model, and with the export's data files.
+//!
+//! The input is the *document* of a test's `export` step: a JSON value in which the runner has collected the export's
+//! description, its manifests and records, and the checksums and counts that do not match.
 
 use lookback_client::Operation::DescribeExport;
 use lookback_findings::finding::{Finding, Got};
@@ -15,7 +18,7 @@ use crate::fields::LiveService;
 const SUMMARY: &str = "manifest-summary.json";
 const FILES: &str = "manifest-files.json";
 
-/// The times of a summary that are valid, in seconds.
+/// The valid times of a manifest-summary.json, in seconds.
 pub fn times_of(summary: Option<&Value>) -> Value {
     let fields = summary.and_then(Value::as_object).into_iter().flatten();
     let times = fields.filter(|it| it.0.ends_with("Time")).filter_map(|(name, it)| {
@@ -28,7 +31,8 @@ pub fn times_of(summary: Option<&Value>) -> Value {
 fn with_seconds(summary: &Value) -> Value {
     let mut converted = summary.clone();
     for (name, value) in summary.fields("").filter(|it| it.0.ends_with("Time")) {
-        // A number is no time of a manifest (EXPORT-FORMAT-016).
+        // A manifest's times are text (EXPORT-FORMAT-016). A number is turned into a string here, so that it does not
+        // pass for a converted time.
         let as_text = value.is_number().then(|| value.to_string().into());
         if let Some(time) = times_of(Some(summary)).get(name).cloned().or(as_text) {
             converted.set(name, time);
@@ -37,7 +41,8 @@ fn with_seconds(summary: &Value) -> Value {
     converted
 }
 
-/// What the runner has found wrong between the manifests and the objects that they describe.
+/// The findings for missing manifests, and for the mismatches that the runner has found between the manifests and the
+/// S3 objects that they describe.
 fn of_objects(step: usize, document: &Value) -> Vec<Finding> {
     let mut found = Vec::new();
     let mut report = |title: &str, clause, wanted: &str, got, pointer: &str, pattern| {
@@ -81,7 +86,7 @@ fn of_objects(step: usize, document: &Value) -> Vec<Finding> {
 }
 
 impl Shadow {
-    /// Takes the `document` of an `export` step whose files could be read.
+    /// Runs all comparisons on the `document` of an `export` step whose files could be read.
     pub async fn compare_files(
         &mut self,
         service: &dyn LiveService,
@@ -104,7 +109,8 @@ impl Shadow {
         Some((model, summary))
     }
 
-    /// The times of records are a comparison of their own.
+    /// Compares the export's description and summary with the model's. The times of an incremental export's records are
+    /// a second comparison.
     async fn compare_with_model(
         &mut self,
         service: &dyn LiveService,
@@ -128,10 +134,10 @@ impl Shadow {
         }
         // That the summary is missing is a finding of `of_objects`.
         for (section, root) in sections_of(SUMMARY).take(1).filter(|it| document.has(it.1)) {
-            let [own, other] = [Some(summary), document.get(root)].map(|it| it.map(with_seconds));
+            let [of_model, of_service] = [Some(summary), document.get(root)].map(|it| it.map(with_seconds));
             let mut walk = self.walk(call, section, &[root], [model, shown], &mut found);
             walk.call.name = SUMMARY;
-            walk.compare(own.as_ref(), other.as_ref());
+            walk.compare(of_model.as_ref(), of_service.as_ref());
         }
         let (records, latency_s) = (document.list("records"), self.memory.latency_s);
         let times = || self.writes.first_wrong_time(step, model, records, latency_s);

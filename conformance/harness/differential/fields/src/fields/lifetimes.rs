@@ -1,6 +1,8 @@
-//! A SYSTEM backup expires after 35 days or after its table's recovery period, and lasts until the expiry that it
-//! reports (SYSTEM-BACKUP-005). The model always keeps it for 35 days, so its responses do not say what the service has
-//! to show.
+//! Checks when a SYSTEM backup (the one that DeleteTable leaves behind) expires.
+//!
+//! It may expire after 35 days or after its table's recovery period, and has to last until the expiry that it reports
+//! (SYSTEM-BACKUP-005). The reference model always keeps it for 35 days, so comparing with the model's response is not
+//! enough. This module tracks both allowed lifetimes until the service has shown which one it uses.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +22,7 @@ const MARGIN_S: f64 = 60.0;
 /// A SYSTEM backup that both the model and the service have listed.
 struct SystemBackup {
     created_s: f64,
-    /// What is lawful, in ascending order. Once the service has reported one of them, only that remains.
+    /// The allowed lifetimes, in ascending order. Once the service has reported one of them, only that one remains.
     lifetimes_s: Vec<f64>,
 }
 
@@ -79,8 +81,8 @@ impl DescriptionWalk<'_> {
             Some(backup) => backup.lifetimes_s.clone(),
             None => vec![RETENTION_S],
         };
-        let mut lawful = lifetimes_s.iter().copied();
-        if let Some(lifetime_s) = lawful.find(|it| expiries_s(*it).contains(&shown_s)) {
+        let mut allowed = lifetimes_s.iter().copied();
+        if let Some(lifetime_s) = allowed.find(|it| expiries_s(*it).contains(&shown_s)) {
             if let Some(backup) = backup {
                 backup.lifetimes_s = vec![lifetime_s];
             }
@@ -90,7 +92,7 @@ impl DescriptionWalk<'_> {
             Some(deletion) => (deletion, 0.0),
             None => (self.call.step, created_s - self.call.now_s),
         };
-        // The test that is written from this finding has to accept each lawful expiry too.
+        // The test that is written from this finding has to accept each allowed expiry too.
         let (mut words, mut patterns, mut variables) = (Vec::new(), Vec::new(), Vec::new());
         for (lifetime_s, name) in lifetimes_s.into_iter().rev().zip(["expiry", "early_expiry"]) {
             let (from_s, to_s) = expiries_s(lifetime_s).into_inner();

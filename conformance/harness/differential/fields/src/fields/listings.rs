@@ -1,4 +1,8 @@
-//! Compares the entries of a listing. Other clients and unanswered requests add entries, so only the known ones count.
+//! Compares a page of ListBackups, ListExports or ListImports with the reference model's listing: the fields of each
+//! entry, missing and extra entries, and the size of the page.
+//!
+//! Other clients and unanswered requests may add entries, so an entry counts only if it can be matched with a backup or
+//! job of the model.
 
 use lookback_client::Operation::{ListExports, ListImports};
 use lookback_findings::finding::Finding;
@@ -23,7 +27,7 @@ const LIMITS: [&str; 3] = ["Limit", "MaxResults", "PageSize"];
 struct Page<'p> {
     call: DescribedCall<'p>,
     section: &'static Section,
-    /// The row of the list of entries.
+    /// The row of `corpus/api/fields.txt` for the list of entries.
     row: &'static KnowledgeRow,
     entries: &'p [Value],
     /// The field of an entry that has its ARN.
@@ -31,7 +35,7 @@ struct Page<'p> {
     /// The field of a response that says where the next page starts, and the field of a request that takes it.
     cursor_field: &'static str,
     start_field: &'static str,
-    /// The rule that limits its size.
+    /// The id of the rule that limits the size of a page.
     size_clause: &'static str,
 }
 
@@ -57,7 +61,7 @@ impl<'p> Page<'p> {
         format!("Describe{}", self.arn_field.trim_end_matches("Arn"))
     }
 
-    /// The model and the service do not give a backup quite the same time, so such a filter may select others.
+    /// The model and the service give a backup slightly different times, so a time filter may select different backups.
     fn has_time_filter(&self) -> bool {
         let bounds = ["TimeRangeLowerBound", "TimeRangeUpperBound"];
         bounds.iter().any(|it| self.call.input.get(it).is_some())
@@ -76,7 +80,7 @@ impl<'p> Page<'p> {
 }
 
 impl Shadow {
-    /// All that the model lists.
+    /// The entries of all pages that the model returns for the same request.
     async fn entries_of_model(&self, page: &Page<'_>) -> Option<Vec<Value>> {
         let mut input = page.call.input.clone();
         let is_paging = |name: &str| LIMITS.contains(&name) || name == page.start_field;
@@ -92,7 +96,8 @@ impl Shadow {
         }
     }
 
-    /// No response announces a SYSTEM backup, so it is paired with the model's if each has just one that is new.
+    /// Matches a new SYSTEM backup of the model with the service's. No earlier response has its ARN, so this works only
+    /// if each listing has exactly one that is new.
     fn new_system_backup<'e>(&self, models: &'e [Value], shown: &'e [Value]) -> Option<(&'e Value, &'e Value)> {
         let only = |entries: &'e [Value], is_known: &dyn Fn(&str) -> bool| {
             let is_new = |it: &&Value| it.is("BackupType", "SYSTEM") && arn_of(it).is_some_and(|it| !is_known(it));
@@ -102,7 +107,8 @@ impl Shadow {
         only(models, &|it| self.memory.arn(it).is_some()).zip(only(shown, &|it| self.memory.arns.contains_key(it)))
     }
 
-    /// The rule by which the jobs of one table are listed, if this one is of a table that has since been deleted.
+    /// The rule to cite for a wrongly listed or missing job, if the listing is for one table and the job belongs to a
+    /// deleted table of that name.
     async fn clause_of_earlier_table(&self, page: &Page<'_>, arn: &str) -> Option<&'static str> {
         let clause = match page.call.operation {
             ListExports => "EXPORT-API-016",
@@ -155,8 +161,8 @@ impl Shadow {
         Ok(found)
     }
 
-    /// Compares the fields of each entry that the model lists too. Returns the model's ARNs of those that must not be
-    /// listed.
+    /// Compares the fields of each entry that the model lists too. Returns the model's ARNs of the entries that the
+    /// service should not have listed.
     async fn compare_entries(
         &mut self,
         page: &Page<'_>,
@@ -203,7 +209,8 @@ impl Shadow {
         Ok(extra)
     }
 
-    /// Whether the model has lost an entry that nobody has deleted. The service may list it a little longer.
+    /// Whether an entry has expired in the model: it is gone, although nobody has deleted it. The service may list it a
+    /// little longer.
     async fn has_expired(&self, page: &Page<'_>, arn: &str) -> bool {
         let input = json!({ page.arn_field: arn });
         !self.deleted.contains(arn) && self.ask((&page.describing_operation()).into(), &input).await.is_none()

@@ -1,4 +1,9 @@
-//! Where in a response a comparison is, and the pattern that leads a test to that place.
+//! The current position while two responses are compared, such as `Table`, `GlobalSecondaryIndexes`, element 1,
+//! `IndexStatus`.
+//!
+//! A position gives the JSON pointer for a report, and the nested pattern by which a saved test checks that field. A
+//! *section* of `corpus/api/fields.txt` describes one structure within a response, its *root*, and has a *row* for each
+//! field.
 
 use lookback_findings::json::Json;
 use serde_json::{Value, json};
@@ -7,16 +12,17 @@ use serde_json::{Value, json};
 #[derive(Clone)]
 pub(super) enum Part {
     Field(String),
-    /// Its index in the service's list, and the pattern that tells it from the others.
+    /// An element's index in the service's list, and its *selector*: a pattern that identifies it, such as its
+    /// IndexName.
     Element(usize, Value),
 }
 
 /// The way from the whole response to one of its values.
 #[derive(Clone)]
 pub(super) struct Position {
-    /// The fields that lead to the root of a section of the table.
+    /// The fields that lead from the response to the root of the section.
     pub root: Vec<String>,
-    /// The way on from there.
+    /// The steps from that root to the value.
     pub parts: Vec<Part>,
 }
 
@@ -28,7 +34,7 @@ impl Position {
         })
     }
 
-    /// The path by which a section has its row. Empty at the root.
+    /// The field names below the root, by which the section looks up a row. Empty at the root.
     pub fn path(&self) -> String {
         Vec::from_iter(self.names()).join("/")
     }

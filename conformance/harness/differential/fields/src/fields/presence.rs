@@ -1,4 +1,7 @@
-//! Judges a field that only the model has, or only the service.
+//! Judges a field that only the reference model's response has, or only the service's.
+//!
+//! That need not be a defect: the field may be optional, or an empty list may stand for an absent one. The field's
+//! *row* in `corpus/api/fields.txt` says when it has to be there, and when it must not.
 
 use lookback_case_format::knowledge::changes::says_nothing;
 use lookback_case_format::knowledge::is_unknown_member;
@@ -17,7 +20,7 @@ enum Holder {
 }
 
 impl DescriptionWalk<'_> {
-    /// Whether a row waits for a status that the two do not both show yet.
+    /// Whether a field cannot be compared yet, because the model and the service do not show the status that it needs.
     pub(super) fn is_too_early_for(&self, row: &KnowledgeRow) -> bool {
         match row.presence {
             Presence::Settled => !self.described.has_ended,
@@ -42,7 +45,8 @@ impl DescriptionWalk<'_> {
             let wrong = Wrong::new("nothing", json!({ "$not": any_like(shown) }));
             return self.report(row, How::Extra, wrong, Some(shown));
         }
-        // The service may have the field. Some classes say what it can be, without a value of the model.
+        // The service is allowed to have the field. Some classes of field can be checked without a value of the model:
+        // a size must not be negative, for example.
         let is_bounded = |row: &&KnowledgeRow| {
             let has_own_row = row.path == self.position.path();
             let has_bounds = matches!(row.class, FieldClass::Statistic | FieldClass::Past | FieldClass::Text);
@@ -56,7 +60,8 @@ impl DescriptionWalk<'_> {
         }
     }
 
-    /// The row by which both sides need the current field, or a field inside it. Only `holder` has it, with this value.
+    /// The row that makes it a defect that only `holder` has the current field, or a field inside it. `None` if the
+    /// difference is allowed.
     fn demanding_row(&mut self, value: &Value, holder: Holder) -> Option<&'static KnowledgeRow> {
         if self.counts_as_absent(value, holder) {
             return None;
@@ -100,7 +105,8 @@ impl DescriptionWalk<'_> {
     }
 }
 
-/// The pattern for a field that says something, so that a test accepts what this comparison does.
+/// A pattern that matches an extra field like `shown`, but not an empty list or a stream setting in the other state.
+/// The comparison treats empty values as absent, and a saved test has to agree with it.
 fn any_like(shown: &Value) -> Value {
     match (shown, shown.get("StreamEnabled")) {
         (Value::Array(_), _) => json!({ "$contains": [{ "$any": true }] }),

@@ -1,5 +1,7 @@
-//! Compares the service's description of a table, a backup, an export or an import with the model's, once it is no
-//! longer in progress.
+//! Compares the service's description of a table, a backup, an export or an import with the reference model's.
+//!
+//! The model finishes every job at once, so a description is compared only when it is no longer in progress.
+//! DescribeTable is compared only for a restored or imported table (a *copy*), the first time that it is ACTIVE.
 
 use std::sync::Arc;
 
@@ -21,7 +23,8 @@ use super::{Assertion, Differences, Shadow};
 use crate::fields::LiveService;
 
 impl Shadow {
-    /// The count of a backup is a comparison of its own.
+    /// Compares the response to a Describe or List request. The ItemCount of a backup is a second comparison, because
+    /// it is checked against the writes and not against the model.
     pub(super) async fn after_read(
         &mut self,
         service: &dyn LiveService,
@@ -67,7 +70,7 @@ impl Shadow {
         let call = DescribedCall::new(operation, input, step, now_s);
         let took_s = self.started.map_or(0.0, |it| it.elapsed().as_secs_f64());
         self.memory.latency_s = self.memory.latency_s.max(took_s);
-        // The model's clock is at the request, because it is the lower bound of a time.
+        // Move the model's clock only to when the request was sent, because the model's times serve as lower bounds.
         self.advance(now_s - took_s).await.ok_or(UnknownToModel)?;
         if operation.is_listing() {
             return Ok(vec![self.compare_listing(call, shown).await]);
@@ -102,7 +105,7 @@ impl Shadow {
         if is_of_table && let Some(copy) = copy {
             open = copy.open;
             is_imported = copy.summary.is_none();
-            // An ACTIVE table need not have one (RESTORE-004).
+            // An ACTIVE table need not have a RestoreSummary (RESTORE-004).
             let shows_summary = shown.pointer("/Table/RestoreSummary").is_some();
             if shows_summary && let Some(mut summary) = copy.summary {
                 summary.set("RestoreInProgress", false);
@@ -140,8 +143,8 @@ fn undetermined_fields(model: &Value, shown: &Value) -> Vec<&'static str> {
     fields
 }
 
-/// The finding if a listing is called invalid. No state of the service explains that, so it counts wherever the model
-/// accepts the request.
+/// The finding if the service rejects a List request with a ValidationException. No state of the service explains that,
+/// so it counts whenever the model accepts the request.
 fn invalid_listing(operation: Operation, step: usize, answer: &Answer) -> Option<Finding> {
     if answer.error() != Some("ValidationException") || answer.not_implemented().is_some() {
         return None;
@@ -166,7 +169,7 @@ fn invalid_listing(operation: Operation, step: usize, answer: &Answer) -> Option
     })
 }
 
-/// A backup or a job that has ended can be described for as long as the model can.
+/// The finding if the service refuses to describe a finished backup or job that the model still has.
 fn rejection(call: DescribedCall<'_>, answer: &Answer) -> Option<Finding> {
     let clause = match call.operation {
         DescribeBackup => "BACKUP-DESCRIBE-010",
@@ -189,7 +192,7 @@ fn rejection(call: DescribedCall<'_>, answer: &Answer) -> Option<Finding> {
     })
 }
 
-/// Makes a finding of DescribeTable say which kind of table it is about.
+/// Adapts a finding of DescribeTable to a restored or imported table: its title, its rule and its pattern.
 fn fit_to_copy(finding: &mut Finding, is_imported: bool) {
     // The rows that were compared cite rules about restores. An imported table follows those of any other table.
     let pointer = finding.pointer().unwrap_or_default();
@@ -204,7 +207,8 @@ fn fit_to_copy(finding: &mut Finding, is_imported: bool) {
     if is_imported && finding.clause.is_some() {
         finding.clause = Some(rule_of_imported.to_owned());
     }
-    // The model has no summary here, and has to pass the test.
+    // The model's ACTIVE table has no RestoreSummary, and the model has to pass the saved test. So the pattern also
+    // accepts its absence.
     if let Some(summary) = assertion.pattern.pointer_mut("/Table/RestoreSummary") {
         if summary.is("RestoreInProgress", super::FROM_MODEL) {
             summary.set("RestoreInProgress", false);

@@ -1,4 +1,6 @@
-//! Makes a finding of a wrong field: its title, its rule, and the assertion by which a test would show it.
+//! Turns a field that differs from the reference model's into a finding. The finding has a title, such as
+//! "DescribeBackup has a wrong BillingMode", the id of the broken rule (its *clause*), and an *assertion*: a JSON
+//! pattern by which a saved test can check the same field without the model.
 
 use lookback_case_format::knowledge::changes::changes_of;
 use lookback_client::Operation::RestoreTableToPointInTime;
@@ -9,8 +11,7 @@ use super::classes::{FieldClass, KnowledgeRow};
 use super::compare::DescriptionWalk;
 use super::{Assertion, VariableSource};
 
-/// The member of the document of an `export` step that has its summary, and the one that has the summary's times in
-/// seconds.
+/// The members of an `export` step's result that hold manifest-summary.json, and that file's times in seconds.
 const SUMMARY: &str = "summary";
 const TIMES_OF_SUMMARY: &str = "times";
 
@@ -43,12 +44,13 @@ impl How {
 
 /// What a wrong field should have been.
 pub(super) struct Wrong {
+    /// In words, for the report.
     pub wanted: String,
     pub pattern: Value,
-    /// What the model has where the pattern asks for that.
+    /// The model's value, for a `pattern` that is the placeholder `FROM_MODEL`.
     pub value: Value,
     pub variables: Vec<(String, VariableSource)>,
-    /// In place of that of its row.
+    /// The rule to cite, if it is not the one in the field's row of `corpus/api/fields.txt`.
     pub clause: Option<&'static str>,
 }
 
@@ -68,7 +70,7 @@ impl Wrong {
 }
 
 impl DescriptionWalk<'_> {
-    /// Adds a finding about the current field, where the service has `shown` this.
+    /// Adds a finding about the current field. `shown` is the service's value.
     pub fn report(&mut self, row: &KnowledgeRow, how: How, wrong: Wrong, shown: Option<&Value>) {
         let is_of_restore_to_time =
             self.call.operation == RestoreTableToPointInTime && self.position.member() == "RestoreSummary";
@@ -146,8 +148,8 @@ impl DescriptionWalk<'_> {
         changes_of(self.call.operation).any(|it| it.member == self.position.member())
     }
 
-    /// The pattern for a response that is not wrong in the way that this one is. Unlike `wanted`, it accepts every
-    /// state of a change.
+    /// A pattern that rejects only the defect that was seen. Demanding `wanted` would be too strict for a setting that
+    /// may be shown from before or after its change.
     fn pattern_against(&self, row: &KnowledgeRow, how: How, wanted: Value, shown: Option<&Value>) -> Value {
         let flaw = match (how, shown) {
             (How::WrongElements, Some(selectors)) => json!({ "$unordered": selectors }),

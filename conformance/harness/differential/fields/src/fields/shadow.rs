@@ -1,7 +1,9 @@
-//! Keeps a reference model in step with the service.
+//! The *shadow*: an instance of the reference model (Lookback's own DynamoDB) that follows the service during a test,
+//! so that their responses can be compared. It repeats each change of a table, backup or job that the service accepts.
 //!
-//! Whether a request should have been accepted is for the steps to judge. Where the two disagree about that, or an
-//! outcome is unknown, the table is *stale*: nothing more that is made from it is compared.
+//! The test's own steps judge whether a request should have been accepted. If the model and the service disagree about
+//! that, or if the outcome is unknown, the table is *stale*: the model no longer knows its state, so neither the table
+//! nor anything made from it is compared any more.
 
 mod change;
 mod flaw;
@@ -34,8 +36,9 @@ struct Unsettled {
 
 /// A restored or imported table that has not been seen ACTIVE yet.
 pub(super) struct Copy {
-    /// `None` for an import.
+    /// The RestoreSummary of the model's response to the restore. `None` for an import.
     pub(super) summary: Option<Value>,
+    /// The fields whose right value is not known.
     pub(super) open: Vec<&'static str>,
 }
 
@@ -48,6 +51,7 @@ pub struct Shadow {
     pub(super) memory: Memory,
     pub(super) writes: KeyWrites,
     unsettled: Option<Unsettled>,
+    /// When the current request was sent.
     pub(super) started: Option<Instant>,
     pub(super) stale_tables: BTreeSet<String>,
     pub(super) copies: BTreeMap<String, Copy>,
@@ -64,9 +68,11 @@ pub struct Shadow {
     /// The model's ARNs of the backups that were deleted.
     pub(super) deleted: BTreeSet<String>,
     flaws: Vec<Flaw>,
+    /// The titles of the findings so far. Each is reported only once.
     reported: BTreeSet<String>,
-    /// Whether the runner has sent other requests for the current one, as after a fault. Its response may then be that
-    /// of a retry with another token, or put together. It says what was made, and is not judged.
+    /// Whether the runner has sent further requests in place of the current one, as after an injected fault. The
+    /// response may then come from a retry with another token, or be pieced together. It still says what was created,
+    /// but its fields are not judged.
     pub is_disturbed: bool,
 }
 
@@ -94,7 +100,7 @@ impl Shadow {
         now_s
     }
 
-    /// Takes a request before it is sent.
+    /// Call this before each request is sent.
     pub async fn note_request(&mut self, service: &dyn LiveService, request: &Request) {
         (self.started, self.is_disturbed) = (Some(Instant::now()), false);
         if request.caller != Caller::Own || request.operation.access() != Access::Change {
@@ -108,7 +114,8 @@ impl Shadow {
         }
     }
 
-    /// A change that the model accepts may have happened, although no response said so.
+    /// Resolves the last change that got no successful response. If the model accepts it, the service may have made it
+    /// too, so its table becomes stale.
     pub(super) async fn settle(&mut self) {
         let Some(Unsettled { request, sent_s }) = self.unsettled.take() else {
             return;
@@ -123,7 +130,8 @@ impl Shadow {
         self.stale_tables.extend(changed_table(request).map(str::to_owned));
     }
 
-    /// Takes the last response to a request. One that describes neither a table nor a recovery gets no comparison.
+    /// Call this with the final response to each request. A response that describes neither a table nor a recovery is
+    /// not compared.
     pub async fn compare(
         &mut self,
         service: &dyn LiveService,
@@ -154,6 +162,7 @@ impl Shadow {
         all.into_iter().map(|it| self.conclude(it)).collect()
     }
 
+    /// Drops the differences that were already reported.
     pub(super) fn conclude(&mut self, differences: Differences) -> FieldComparison {
         let mut found = match differences {
             Ok(found) if found.is_empty() => return FieldComparison::Equal,
@@ -173,11 +182,11 @@ impl Shadow {
         let [model, shown] = responses.map(description);
         let mut found = Vec::new();
         for (section, root) in sections_of(call.operation.name()) {
-            let [own, other] = responses.map(|it| it.pointer(&format!("/{root}")));
+            let [of_model, of_service] = responses.map(|it| it.pointer(&format!("/{root}")));
             let root = Vec::from_iter(root.split('/'));
             if !root.iter().any(|it| call.open.contains(it)) {
                 let mut walk = self.walk(call, section, &root, [model, shown], &mut found);
-                walk.compare(own, other);
+                walk.compare(of_model, of_service);
             }
         }
         found

@@ -1,4 +1,9 @@
-//! Compares one value of the service with that of the model, by the class of its field.
+//! Compares one value that the service has `shown` with the reference model's. The field's *class* in
+//! `corpus/api/fields.txt` says how.
+//!
+//! A BackupName has to be equal. A BackupArn cannot be, because each side chooses its own. So [`Memory`] records which
+//! value of the service corresponds to the model's, and later responses have to repeat it. A time has to be near the
+//! model's. A mismatch gives a [`Wrong`], with a pattern that a saved test can check.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -31,9 +36,9 @@ struct KnownValue {
 /// What the calls so far have established.
 #[derive(Default)]
 pub(super) struct Memory {
-    /// What `${case}` stands for.
+    /// The prefix of this run's resource names, which a saved test writes as `${case}`.
     pub prefix: String,
-    /// By the kind of fact and its owner in the model, as `Walk::memory_key` gives them.
+    /// The values that the service has to repeat. See `DescriptionWalk::memory_key` for the key.
     known: BTreeMap<(String, String), KnownValue>,
     /// The model's ARN for each of the service's.
     pub arns: BTreeMap<String, String>,
@@ -57,18 +62,20 @@ impl Memory {
         self.known.get(&(name.to_owned(), model.to_owned()))
     }
 
-    /// The service's ARN for one of the model's, and where it comes from.
+    /// The service's ARN for one of the model's, and the response in which it first appeared.
     pub fn arn(&self, model: &str) -> Option<(&str, &VariableSource)> {
         let known = self.identity("arn", model)?;
         Some((known.value.as_str()?, &known.source))
     }
 
-    /// Whether the service has to show what the model shows under this ARN: it has ended, and cannot have expired.
+    /// Whether the service has to show the backup or job with this ARN of the model: it is finished, and cannot have
+    /// expired.
     pub fn is_due(&self, model: &str, now_s: f64) -> bool {
         let is_due = self.lifetimes.is_due(model, now_s);
         is_due.unwrap_or_else(|| self.ended.contains_key(model))
     }
 
+    /// The step whose change the model has made within a second of this time.
     pub fn step_at(&self, time_s: f64) -> Option<usize> {
         let distances = self.changes.iter().map(|it| ((it.0 - time_s).abs(), it.1));
         let nearest = distances.min_by(|one, other| one.0.total_cmp(&other.0))?;
@@ -76,7 +83,7 @@ impl Memory {
     }
 }
 
-/// The pointer to a field of a request.
+/// The JSON pointer to the field with this name in a request, however deeply it is nested in objects.
 fn find_in(input: &Value, name: &str) -> Option<String> {
     let fields = input.as_object()?;
     match fields.contains_key(name) {
@@ -105,20 +112,21 @@ fn id_of(arn: &str) -> &str {
     arn.rsplit('/').next().unwrap_or(arn)
 }
 
-/// The service's time before a step, plus an offset.
+/// A variable for a saved test: the service's time before a step, plus an offset.
 pub(super) fn clock_before(step: usize, offset_s: f64) -> VariableSource {
     VariableSource::Before(step, json!({ "$add": ["${now}", offset_s.round() as i64] }))
 }
 
 impl DescriptionWalk<'_> {
-    /// A value of the model as a pattern. Outside lists, the shrinker can ask the model again after each edit.
+    /// Demands exactly the model's value. Outside lists, the pattern is a placeholder, so that the shrinker can ask the
+    /// model again after each edit of the test.
     fn literal(&self, model: &Value) -> Wrong {
         let value = self.template(model);
         let pattern = if self.position.is_in_list() { value.clone() } else { FROM_MODEL.into() };
         Wrong { value, ..Wrong::new(model.to_string(), pattern) }
     }
 
-    /// A value without the names of this run.
+    /// The value with this run's prefix replaced by `${case}`, so that it holds in another run.
     pub fn template(&self, value: &Value) -> Value {
         match value.as_str() {
             Some(text) => text.replace(&self.memory.prefix, "${case}").into(),
@@ -126,13 +134,14 @@ impl DescriptionWalk<'_> {
         }
     }
 
+    /// What the current field should have been. `None` if `shown` is acceptable.
     pub fn compare_values(&mut self, row: &KnowledgeRow, model: &Value, shown: &Value) -> Option<Wrong> {
         let name = self.position.name();
         let name = name.as_str();
         match row.class {
             FieldClass::Equal | FieldClass::Count => {
-                let is_passing = name.ends_with("Status") && (is_pending(shown) || is_pending(model));
-                (!is_same(model, shown, 0.0) && !is_passing).then(|| self.literal(model))
+                let is_in_transition = name.ends_with("Status") && (is_pending(shown) || is_pending(model));
+                (!is_same(model, shown, 0.0) && !is_in_transition).then(|| self.literal(model))
             }
             FieldClass::Status => self.compare_statuses(name, model, shown),
             FieldClass::Text => (!shown.is_string()).then(|| Wrong::new("a text", json!({ "$type": "string" }))),
@@ -171,7 +180,8 @@ impl DescriptionWalk<'_> {
         }
     }
 
-    /// A job may end at once. Once it has ended, it keeps its status.
+    /// Any status that the resource can have at this point is allowed, because a job may end at once or take long. Once
+    /// it has ended, it has to keep its status.
     fn compare_statuses(&self, name: &str, model: &Value, shown: &Value) -> Option<Wrong> {
         let ended = self.memory.ended.get(self.described.arn).map(|it| &it.0);
         let allowed = match (model.as_str()?, ended) {
@@ -194,7 +204,7 @@ impl DescriptionWalk<'_> {
         (!elements(&allowed).contains(shown)).then(|| Wrong::new(words, json!({ "$one_of": allowed })))
     }
 
-    /// The model cannot know when the service has dated a change, but that is over.
+    /// For a time that the model cannot predict: it only must not be in the future.
     fn compare_with_present(&self, shown: &Value) -> Option<Wrong> {
         let now_s = self.call.now_s + TOLERANCE_S;
         if shown.as_f64().is_some_and(|it| it <= now_s) {
@@ -205,8 +215,8 @@ impl DescriptionWalk<'_> {
         Some(Wrong::new(format!("a time until {now_s:.0}"), pattern).with("latest", latest))
     }
 
-    /// Identifies the fact that a field shows. Several fields can show one fact, as a table's creation time is in its
-    /// backups too.
+    /// Identifies the fact that a field shows, by its kind and its owner in the model. Several fields can show one
+    /// fact: for example, a table's creation time is also in the descriptions of its backups.
     fn memory_key(&self, class: FieldClass, name: &str, model: &Value) -> (String, String) {
         let value = model.as_str().map_or_else(|| model.to_string(), str::to_owned);
         let (kind, owner) = match (class, name) {
@@ -229,7 +239,8 @@ impl DescriptionWalk<'_> {
         self.memory.known.contains_key(&key)
     }
 
-    /// The service chooses these values. Wherever the model repeats its own, the service has to repeat its own.
+    /// For values that the service chooses, such as ARNs, ids and times. The first one is remembered. Wherever the
+    /// model then repeats its own value, the service has to repeat the remembered one.
     fn compare_with_known(&mut self, class: FieldClass, name: &str, model: &Value, shown: &Value) -> Option<Wrong> {
         let call = self.call;
         let key = self.memory_key(class, name, model);
@@ -261,7 +272,8 @@ impl DescriptionWalk<'_> {
         if let (FieldClass::Arn, Some(arn)) = (class, shown.as_str()) {
             self.memory.arns.entry(arn.to_owned()).or_insert_with(|| key.1.clone());
         }
-        // A wrong time says nothing about what later responses have to show, and no call returns a manifest.
+        // Remember the value, with two exceptions. A wrong time says nothing about what later responses have to show.
+        // And a saved test takes variables from responses, so it could not refer to a value in a manifest.
         if (class != FieldClass::Time || wrong.is_none()) && !call.is_of_files() {
             let source = VariableSource::Response(call.step, call.operation.to_string(), self.position.pointer());
             let value = shown.clone();
@@ -282,7 +294,7 @@ impl DescriptionWalk<'_> {
         })
     }
 
-    /// What is new to the model has to be new to the service.
+    /// Rejects an ARN or id that the service has used before, where the model has a new one.
     fn repeated(&self, kind: &str, shown: &Value) -> Option<Wrong> {
         let mut earlier = self.memory.known.iter();
         let (_, earlier) = earlier.find(|(key, it)| key.0 == kind && it.value == *shown)?;
@@ -290,7 +302,8 @@ impl DescriptionWalk<'_> {
         Some(wrong.with("earlier", earlier.source.clone()))
     }
 
-    /// The model does everything at the time of its request, and has no lag.
+    /// Checks that a time is in a window around the model's. The model does everything at the instant of the request,
+    /// so the window allows for the service's latency and lag.
     fn compare_times(&self, name: &str, model: &Value, shown: &Value) -> Option<Wrong> {
         let (model_s, now_s) = (model.as_f64()?, self.call.now_s);
         let Some(shown_s) = shown.as_f64() else {

@@ -1,5 +1,5 @@
-//! A log of a program's writes of items, and of when each was sent. It bounds the [`count`] of a backup's items, and
-//! the [`times`] of an incremental export's records.
+//! A log of a test's item writes, and of when each was sent. The model that predicts the other fields gets no item
+//! writes, so this log bounds the [`count`] of a backup's items, and the [`times`] of an incremental export's records.
 //!
 //! Only plain puts and deletes are understood. Any other write widens the bounds.
 
@@ -19,12 +19,13 @@ const BAND_S: f64 = 60.0;
 
 struct KeyWrite {
     step: usize,
-    /// It was sent between this reading of the clock and the next.
+    /// An index into `KeyWrites::readings_s`. The write was sent between that reading of the clock and the next.
     reading: usize,
     is_accepted: bool,
     request: Request,
     /// Parsed when a record or a count is first checked.
     actions: OnceLock<Vec<KeyAction>>,
+    /// Whether it is a PartiQL request. Its keys are not parsed, so it may have written any item.
     is_statement: bool,
 }
 
@@ -32,20 +33,21 @@ struct KeyWrite {
 struct KeyAction {
     table: String,
     item_or_key: Value,
-    /// For a plain put or delete: whether it leaves an item. A transaction may be the repetition of an earlier one.
+    /// For a plain put or delete: whether an item exists afterwards. `None` for an update, and within a transaction,
+    /// which has no effect if it repeats an earlier one.
     leaves_item: Option<bool>,
     may_delete: bool,
 }
 
 #[derive(Default)]
 pub(super) struct KeyWrites {
-    /// False if a step that is no operation, such as a restart under load, may write by itself.
+    /// False if the test has steps that may write without going through this log, such as a restart under load.
     pub are_complete: bool,
     /// The steps whose writes may overtake each other.
     racing_steps: BTreeSet<usize>,
     /// The model's ids of the tables that began without items.
     pub empty_tables: BTreeSet<String>,
-    /// Whether an item may be deleted without a write.
+    /// Whether the test has called UpdateTimeToLive, so that an item may be deleted without a write.
     pub has_expiry: bool,
     /// Each reading of the service's clock.
     readings_s: Vec<f64>,
@@ -112,7 +114,7 @@ impl KeyWrites {
         self.reading_s(write.reading)
     }
 
-    /// The latest time at which it may have been answered.
+    /// The latest time at which a write may have been answered.
     fn done_s(&self, write: &KeyWrite) -> f64 {
         self.reading_s(write.reading + 1)
     }

@@ -1,4 +1,5 @@
-//! Repeats on the model a change that the service has accepted, and compares the two responses.
+//! Repeats on the reference model a change that the service has accepted, such as UpdateTable or CreateBackup, and
+//! compares the two responses. If the model cannot follow, the table becomes *stale*, and is no longer compared.
 
 use lookback_case_format::knowledge::changes::changes_of;
 use lookback_case_format::knowledge::{States, expect_nearest_state};
@@ -48,7 +49,7 @@ impl Shadow {
         if operation == UpdateContinuousBackups && self.open_windows.contains(table) {
             return Err(OpenRecoveryPeriod);
         }
-        // After a fault, the response may be that to another request.
+        // After an injected fault, the response may belong to a different request, so it need not echo this input.
         let given = if self.is_disturbed { &Value::Null } else { input };
         let call = DescribedCall { open: &open, ..DescribedCall::new(operation, given, step, now_s) };
         let found = self.compare_responses(call, [&model, shown]);
@@ -78,8 +79,8 @@ impl Shadow {
         Some(response)
     }
 
-    /// Whether either side has returned an earlier job for the request's token. If only one has, they disagree from now
-    /// on.
+    /// Whether the model or the service has returned an earlier job, because the request repeats an idempotency token.
+    /// Unless both have returned the same job, the table becomes stale.
     fn note_repeated_token(&mut self, request: &Request, responses: [&Value; 2]) -> bool {
         let [model, shown] = responses.map(|it| arn_of(description(it)).unwrap_or_default());
         let counterpart = self.memory.arns.get(shown);

@@ -1,4 +1,5 @@
-//! Makes the second reference model, and talks to it.
+//! Creates the reference model that follows the service during a test, and sends requests to it. The service's ARNs in
+//! a request are replaced by the model's.
 
 use std::time::Duration;
 
@@ -37,7 +38,7 @@ impl Shadow {
         model.now().await.ok()
     }
 
-    /// The model's response to a request that was meant for the service, unless it rejects that.
+    /// The model's response to a request that was meant for the service. `None` if the model rejects the request.
     pub(in crate::fields) async fn ask(&self, operation: Operation, input: &Value) -> Option<Value> {
         let mut input = input.clone();
         for value in input.as_object_mut()?.values_mut() {
@@ -63,7 +64,8 @@ impl Shadow {
         serde_json::from_slice(&object.ok()?.bytes).ok()
     }
 
-    /// Makes the model, which needs the ARN of the first table, and gives it the objects that a request imports.
+    /// Prepares the model for a change. The first change creates the model, in the account and region of the first
+    /// table's ARN. Before an import, the model gets the S3 objects to read.
     pub(super) async fn equip(
         &mut self,
         service: &dyn LiveService,

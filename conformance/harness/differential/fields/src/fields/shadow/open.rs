@@ -1,4 +1,6 @@
-//! Says which fields are *open*: the model cannot know them after some changes, so they are not compared.
+//! Says which fields are *open*: DynamoDB allows several values after some changes, so the reference model cannot
+//! predict them, and they are not compared. For example, a backup that is taken a minute after UpdateTable may record
+//! the old or the new billing mode.
 
 use lookback_client::Operation::{
     DeleteTable, DescribeContinuousBackups, RestoreTableToPointInTime, UpdateContinuousBackups, UpdateTable,
@@ -35,7 +37,7 @@ const RECOVERY_PERIOD: &str = "/ContinuousBackupsDescription/PointInTimeRecovery
 const DEFAULT_PERIOD_DAYS: u8 = 35;
 
 impl Shadow {
-    /// Notes what a change leaves open from now on, and returns the fields that are open in its own response.
+    /// Notes which fields a change makes open in later responses, and returns those that are open in its own response.
     pub(super) async fn note_change(&mut self, request: &Request, sent_s: f64) -> Vec<&'static str> {
         let (operation, input) = (request.operation, request.input());
         let table = source_table(input).unwrap_or_default().to_owned();
@@ -68,7 +70,8 @@ impl Shadow {
         open
     }
 
-    /// Enabling recovery again without a period may keep a shorter one, or not (PITR-CFG-013).
+    /// Tracks a table's recovery period. If recovery is enabled again without a period, a shorter earlier period may or
+    /// may not be kept (PITR-CFG-013), so the period becomes open.
     async fn note_window(&mut self, table: String, input: &Input) {
         let request = json!({ "TableName": table });
         let current = self.ask(DescribeContinuousBackups, &request).await;
@@ -94,7 +97,7 @@ impl Shadow {
         self.updated_s.get(table).is_some_and(|it| *it >= from_s)
     }
 
-    /// The fields that are open in what a request's backup describes or restores.
+    /// The open fields when a request describes or restores a backup whose recorded settings are uncertain.
     pub(in crate::fields) fn open_fields(&self, input: &Input) -> Vec<&'static str> {
         let backup = input.backup_arn.as_ref().and_then(|it| self.memory.arns.get(it));
         let has_open_settings = |it: &String| self.system_backups.contains(it) || self.early_backups.contains(it);

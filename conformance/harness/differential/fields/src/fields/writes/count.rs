@@ -1,5 +1,5 @@
-//! Checks the ItemCount of a backup against the writes. It may be stale, but the table must have had it in the hours
-//! before the backup (BACKUP-CREATE-019).
+//! Checks the ItemCount of a backup against the log of the test's writes. DynamoDB refreshes that number only every few
+//! hours, so it may be any count that the table has had in the hours before the backup (BACKUP-CREATE-019).
 
 use std::collections::BTreeMap;
 
@@ -25,7 +25,8 @@ struct Presence {
 }
 
 impl KeyWrites {
-    /// Takes the descriptions of one backup by the model and by the service.
+    /// Checks the ItemCount in `shown`, the service's description of a backup. `model` is the model's description of
+    /// it.
     pub fn wrong_count(&self, step: usize, model: &Value, shown: &Value) -> Differences {
         let count = shown.at("/SourceTableDetails/ItemCount");
         let count = count.as_u64().ok_or(UnusableResponse)?;

@@ -1,8 +1,9 @@
 //! Checks the time of each record of an incremental export against the writes.
 //!
-//! A record has the time of the last write of its key (EXPORT-INCR-017), but one that changes nothing may or may not
-//! count (EXPORT-INCR-018). So any write will do since the last that has certainly left something else than the record
-//! shows.
+//! A record has the time of the last write of its key (EXPORT-INCR-017), but a write that changes nothing may or may
+//! not count (EXPORT-INCR-018). For example, after the puts `v = 1`, `v = 2` and `v = 2`, the record may have the time
+//! of the second or the third. In general, any write will do that comes after the last one that has certainly left a
+//! different item than the record shows.
 
 use std::collections::BTreeMap;
 
@@ -28,12 +29,13 @@ struct Period<'w> {
     slack_s: f64,
     /// With a filter or a projection, a record may differ from what the last write has left.
     shows_whole_items: bool,
-    /// They may have written any key.
+    /// The PartiQL requests, which may have written any key.
     statements: Vec<&'w KeyWrite>,
 }
 
 impl KeyWrites {
-    /// `export` is the model's description, and `latency_s` the longest time that a call has taken.
+    /// The finding for the first of the `records` that has a wrong time. `export` is the model's description of the
+    /// export, and `latency_s` the longest time that a call has taken.
     pub fn first_wrong_time(&self, step: usize, export: &Value, records: &[Value], latency_s: f64) -> Differences {
         let keys = records.first().into_iter().flat_map(|it| it.fields("keys"));
         let names = Vec::from_iter(keys.map(|(name, _)| name.clone()));
@@ -80,8 +82,8 @@ impl<'w> Period<'w> {
         for &(write, action) in of_key {
             let left = action.leaves_item.map(|it| it.then_some(&action.item_or_key));
             let differs = self.shows_whole_items && left.is_some_and(|it| !are_equal(it, new));
-            let is_overwritten = write.is_accepted && differs;
-            if !is_overwritten {
+            let has_left_other_item = write.is_accepted && differs;
+            if !has_left_other_item {
                 candidates.push(write);
             } else if self.writes.done_s(write) < certain_s {
                 since_reading = since_reading.max(write.reading);
