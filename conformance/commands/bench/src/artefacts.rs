@@ -13,8 +13,8 @@ use crate::call::{Caller, Failure};
 use crate::field::{POLL, Participant, timed_wait};
 use crate::report::Duration;
 
-/// For how long an eager caller polls without pauses. After that, a pause is too small a part of the time to change a
-/// verdict.
+/// How long a caller with `is_eager` polls without pauses. After that, a pause is too small a part of the measured time
+/// to change a verdict.
 const EAGER_TIME: std::time::Duration = POLL.saturating_mul(100);
 
 /// The operation to time.

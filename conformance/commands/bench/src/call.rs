@@ -30,7 +30,7 @@ pub enum Failure {
 pub struct Caller {
     host: String,
     connection: Connection,
-    /// Whether a short wait polls without pauses, whose length would round its time up.
+    /// Whether polls start without pauses, which would round a short measured time up.
     pub(crate) is_eager: bool,
     /// Whether the last call or wait has ended with a time-out, a throttle or a server error.
     pub(crate) was_unavailable: bool,
@@ -49,7 +49,8 @@ impl Caller {
 
     /// Calls an operation and parses its response.
     ///
-    /// # Errors The operation is unsupported, or the request was rejected or got no response.
+    /// # Errors
+    /// The operation is unsupported, or the request was rejected or got no response.
     pub async fn call(&mut self, operation: &str, body: &Value) -> Result<Value, Failure> {
         let request = Request::of(operation, body);
         let request = Tokens::random().fill_in(&request).into_owned();
@@ -60,7 +61,8 @@ impl Caller {
 
     /// Sends a prepared request and returns the body of a successful response.
     ///
-    /// # Errors The operation is unsupported, or the request was rejected or got no response.
+    /// # Errors
+    /// The operation is unsupported, or the request was rejected or got no response.
     pub async fn succeed(&mut self, operation: &str, request: &[u8]) -> Result<Vec<u8>, Failure> {
         match self.send(request).await? {
             (200, body) => Ok(body),

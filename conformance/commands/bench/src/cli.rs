@@ -115,7 +115,7 @@ enum Outcome {
     Gate(GateReport),
 }
 
-/// Figures judge nothing, so they pass unless a service has crashed.
+/// Without `--max-slowdown`, no measurement can fail the run, so it passes unless a service has crashed.
 fn evidence_of_figures(crashes: Incidents) -> Evidence {
     let mut evidence = Evidence::default();
     evidence.add_judged("the figures", true);
@@ -208,8 +208,8 @@ fn check_selection(plan: &Plan) -> Result<(), CommandError> {
         return Err(CommandError(format!("--only selects no operation; {advice}")));
     }
     for word in &plan.only {
-        let of_word = Plan { only: vec![word.clone()], ..plan.clone() };
-        if !of_word.selects_any() {
+        let plan_for_word = Plan { only: vec![word.clone()], ..plan.clone() };
+        if !plan_for_word.selects_any() {
             lookback_command::warn(&format!("--only {word} selects no operation; {advice}"));
         }
     }
@@ -224,7 +224,7 @@ struct Measured {
     crashes: Incidents,
 }
 
-/// The build that measures. A saved report may be drawn by another one.
+/// Names this build of Lookback for the report. Another build may render the saved report later.
 fn tool() -> String {
     let tool = format!("lookback {}", env!("CARGO_PKG_VERSION"));
     if lookback_command::IS_OPTIMISED {

@@ -1,7 +1,8 @@
-//! Says which service is faster, and by how much.
+//! Writes the sentences that say which service is faster, such as "A is 2.1 times as fast as B at PutItem".
 //!
-//! Each service is compared with the first. Every row of throughput and every duration is named, so no result hides
-//! behind the others. Only a ratio whose interval lies beyond the noise counts as a difference.
+//! Each service is compared with the first. Every measured operation is named, so that no result is hidden by the
+//! others. A difference counts only if its confidence interval lies beyond the *noise*: the first service's ratio to
+//! itself.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +10,7 @@ use crate::ratio::{Finding, Ratio};
 use crate::report::{Cell, Curve, Point, Report, Row};
 use crate::table::{format_duration, format_rate, size_text};
 
-/// What one row or one duration says about a service and the first one.
+/// How a service compares with the first service at one operation.
 struct Comparison {
     operation: String,
     result: Outcome,
@@ -87,7 +88,7 @@ fn not_compared(names: [&str; 2], failures: [Option<String>; 2]) -> Option<Outco
 fn line([first, other]: [&str; 2], comparisons: &[Comparison]) -> String {
     let mut sentences = Vec::from_iter(lead(first, other, Finding::Less, comparisons));
     sentences.extend(lead(other, first, Finding::More, comparisons));
-    // By the beginning of their sentence, in the order in which they are told.
+    // The operations, grouped by the position and the opening words of their sentence.
     let mut groups = BTreeMap::<(u8, String), Vec<String>>::new();
     for Comparison { operation, result } in comparisons {
         let (order, start, details) = match result {

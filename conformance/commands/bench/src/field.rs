@@ -1,4 +1,5 @@
-//! The services of a comparison, each with its tables and connections.
+//! A [`Participant`] is one service in a benchmark, with its connections and the tables that the benchmark creates,
+//! fills and deletes there.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -60,7 +61,7 @@ pub struct Participant {
     pub(crate) restores: usize,
     /// The restored tables that may still be DELETING, the oldest first.
     pub(crate) deleting: VecDeque<String>,
-    /// How many of those a restore may leave behind without waiting.
+    /// How many restored tables may be DELETING before a restore waits for the oldest to be gone.
     pub(crate) deleting_max: usize,
 }
 
@@ -136,14 +137,14 @@ impl Participant {
         self.wait_until_active(&name).await
     }
 
-    /// Calls an operation that creates something. The ledger learns of it first, because the call may fail or be
+    /// Calls an operation that creates something. The clean-up ledger notes it first, because the call may fail or be
     /// cancelled.
     pub(crate) async fn call_creating(&mut self, operation: &str, body: &Value) -> Result<Value, Failure> {
         self.ledger.note(&Request::of(operation, body), None);
         self.caller.call(operation, body).await
     }
 
-    /// The service behind the general client, for what is not timed.
+    /// Connects Lookback's general-purpose client to the service, for calls that are not timed.
     pub(crate) async fn endpoint(&mut self) -> Result<Arc<Endpoint>, Failure> {
         if let Some(endpoint) = &self.endpoint {
             return Ok(endpoint.clone());

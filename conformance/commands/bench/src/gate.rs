@@ -1,4 +1,5 @@
-//! The gate: is a candidate surely slower than its baseline by more than a tolerated share, or does it fail more often?
+//! The *gate* (`--max-slowdown`) decides whether a *candidate* build is slower than its *baseline* build by more than a
+//! tolerated share, or fails more often. In a *round*, each of the two gets one *turn* at the same operation.
 //!
 //! 1. `rounds` times one short turn of each service at one operation. The two share the machine's state of that moment,
 //!    so other load cancels out of their ratio.
@@ -7,14 +8,14 @@
 //!    hides.
 //! 4. [`Gate`] holds their results, and its verdicts follow from them alone. `text` and `page` show it.
 //!
-//! A turn is 50 ms of load at 8 connections, or one backup, restore or export of 1,000 items, and a coin decides who is
-//! first. Every operation gets at least 30 rounds if time allows. One that is found slower gets as many again, and only
-//! its last interval counts.
+//! A turn is 50 ms of load at 8 connections, or one backup, restore or export of 1,000 items. The order within a round
+//! is random. Every operation gets at least 30 rounds if time allows. An operation that is found slower gets as many
+//! rounds again as it has had, and only its last interval counts.
 //!
-//! If no operation is slower than tolerated, the risk of status 1 is at most 1 % for all of them together. If one is,
-//! the risk of status 0 is at most 5 %. The tests for errors and for pauses each add 0.5 % to the former. These risks
-//! cover the noise between rounds, and not what lasts for a whole run, such as one process that is a few percent slower
-//! than another of the same build.
+//! If no operation is slower than tolerated, the risk of wrongly failing (exit status 1) is at most 1 % for all of them
+//! together. The tests for errors and for pauses each add 0.5 % to that. If an operation is slower, the risk of wrongly
+//! passing is at most 5 %. These risks cover the noise between rounds, but not effects that last for a whole run, such
+//! as one process that is a few percent slower than another of the same build.
 
 mod excess;
 mod interval;
@@ -138,7 +139,7 @@ impl Gate {
         worst.unwrap_or(Verdict::NotJudged)
     }
 
-    /// What was compared. An operation that the baseline lacks is an entry of the report.
+    /// The input of the exit status. It omits operations that the baseline lacks, which the report lists instead.
     fn evidence(&self) -> Evidence {
         let mut evidence = Evidence::default();
         for (verdict, it) in self.ranked() {

@@ -24,7 +24,7 @@ pub fn table(name: &str) -> Value {
 
 /// The name of the table that has an index, without the run's prefix.
 pub(crate) const INDEXED_TABLE: &str = "indexed";
-/// Its global index, in which each partition has one item of each of the table's.
+/// That table's global index. Each partition of the index has one item from each partition of the table.
 pub(crate) const INDEX: &str = "by-track";
 
 /// Like [`table`], with [`INDEX`].

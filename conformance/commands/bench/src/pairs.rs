@@ -1,7 +1,8 @@
 //! Compares the speed of one backup, restore or export, with a confidence interval.
 //!
-//! The three attempts behind a point of a curve allow no interval. So the services also take turns on the smallest
-//! table, as they do in [`crate::rounds`], and the result is a row like that of any other operation.
+//! The report's curves of duration against table size have at most three attempts per point, too few for an interval.
+//! So the services also take turns on the smallest table, as they do in [`crate::rounds`], and the result is a row of
+//! the report like that of any other operation.
 
 use std::time::Instant;
 
@@ -42,7 +43,7 @@ impl Attempts {
         }
     }
 
-    /// Without `noise`, the service is compared with no other.
+    /// Summarises the attempts. `noise` is the first service's ratio to itself, without which no ratio is reported.
     fn into_cell(mut self, noise: Option<&Ratio>) -> Cell {
         self.took_ms.sort_by(f64::total_cmp);
         let (None, Some(median_ms)) = (&self.failure, median(&self.took_ms)) else {

@@ -50,7 +50,7 @@ pub const ALL: [Workload; 7] = [
     Workload::new("BatchWriteItem, 25 puts", "BatchWriteItem", 256, batch),
 ];
 
-/// The workloads that are slow where the work follows the size of the table, and not that of the page.
+/// The workloads that read one page. They are slow on a service whose cost grows with the table instead of the page.
 const PAGES: [Workload; 2] =
     [Workload::new(INDEX_QUERY, "Query", 1024, query_index), Workload::new("Scan, 25 items", "Scan", 1024, scan)];
 const INDEX_QUERY: &str = "Query of an index, 25 items";

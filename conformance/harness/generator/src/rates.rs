@@ -1,7 +1,8 @@
-//! Programs that stay within the documented rates and quotas, in generated patterns. A service may refuse none of their
-//! calls for a limit.
+//! Generates programs that test a service's rate limits and job quotas. For example, a program calls ListBackups at
+//! exactly the documented rate for half a minute. The service must not throttle any call that is within the limits.
 //!
-//! They need no state machine, because they compare no items.
+//! `patterns` tests the calls per second, and `jobs` the quotas of concurrent restores and exports. These programs need
+//! no state machine, because they compare no items.
 
 mod jobs;
 mod patterns;
@@ -17,7 +18,7 @@ use lookback_machine::time::POLL_S_MAX;
 use lookback_traffic::rng::SeededRng;
 use serde_json::json;
 
-/// What a program tries, the plainest first.
+/// Which limits a program tests, the simplest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
 #[strum(serialize_all = "kebab-case")]
 pub enum RateKind {
@@ -34,8 +35,8 @@ impl RateKind {
     }
 }
 
-/// The program of a kind, unless the `features` or the time do not suffice. On a real clock, it waits for at most
-/// `wait_s_max`, which is `None` on a movable one.
+/// Generates the program of this kind. `None` if it needs more `features` or more time. `wait_s_max` limits its waits
+/// on a real clock, and is `None` on a movable clock, which Lookback can advance.
 pub fn rate_program(
     kind: RateKind,
     seed: u64,
@@ -97,8 +98,8 @@ impl Generator {
         }
     }
 
-    /// Polls until a job has a status. On a real clock, a job that outlasts its share of the time ends the program
-    /// without a failure.
+    /// Polls until the response matches `has_ended`. On a real clock, each of `job_count` jobs gets an equal share of
+    /// the time, and a slower job ends the program without a failure.
     fn await_job(&self, poll: Call, has_ended: serde_json::Value, job_count: i64) -> Action {
         Action::Call(match self.wait_s_max {
             None => poll.until(body(has_ended), 2 * POLL_S_MAX),

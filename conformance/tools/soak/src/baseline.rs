@@ -1,4 +1,6 @@
-//! `lookback soak` with a baseline: runs both builds side by side, and again for as long as a suspect is open.
+//! `lookback soak` with a baseline: runs the same load on a *baseline* build and a changed build (the *change*) side by
+//! side. A defect that only the change shows is a *suspect*. Both builds then run again, in *turns*, until chance is
+//! ruled out for each suspect.
 
 use std::time::Instant;
 
@@ -19,8 +21,8 @@ use crate::progress::with_progress;
 use crate::record::{Started, Unrecorded};
 use crate::{FAULTS, LoadSettings, chosen_contract, command, report};
 
-/// The load of the first turn on a movable clock, in seconds. The paths that follow any load are judged exactly there,
-/// so only a race needs more.
+/// The load of the first turn on a movable clock, in seconds. On such a clock, every recovery path is checked exactly
+/// after any load, so only a race needs a longer one.
 const SHORT_TURN_S: f64 = 30.0;
 
 /// The baseline and the change, in this order.
@@ -40,8 +42,8 @@ struct Pair {
 }
 
 impl Builds {
-    /// Runs `load` on both, each in a new process if Lookback starts them. The first pair settles its length. The inner
-    /// error says that a build has not started.
+    /// Runs `load` on both builds, each in a new process if Lookback starts them. The first call sets `load.seconds`,
+    /// which depends on their clocks. The inner error means that a build did not start.
     async fn run(
         &mut self,
         load: &mut LoadSettings,
@@ -62,10 +64,10 @@ impl Builds {
             self.moves_clocks = baseline.moves_clock(args) && change.moves_clock(args);
             load.seconds = args.load_s(self.moves_clocks);
         }
-        let (contract, [unshown, progress]) = (&self.contract, <[Progress; 2]>::default());
+        let (contract, [hidden_progress, progress]) = (&self.contract, <[Progress; 2]>::default());
         let both = async {
             tokio::join!(
-                Box::pin(baseline.record(baseline_args, load, contract, &unshown)),
+                Box::pin(baseline.record(baseline_args, load, contract, &hidden_progress)),
                 Box::pin(change.record(args, load, contract, &progress))
             )
         };
@@ -118,16 +120,16 @@ pub async fn run(args: &SoakArgs, seed: u64, [baseline_log, log]: [&IncidentLog;
             short.seconds = load.seconds.min(2.0 * short.seconds);
         }
         short.seed = seed.wrapping_add(number);
-        let (mut of_turn, needless, work) = match turn.scope {
+        let (mut turn_load, needless, work) = match turn.scope {
             Scope::Alone => (short.clone(), suspects.needless_features(), "the load"),
             Scope::WholeRun => (load.clone(), Vec::new(), "the whole run"),
         };
-        for of_build in &mut builds.args {
-            of_build.lacks = [&args.lacks[..], &needless].concat();
+        for build_args in &mut builds.args {
+            build_args.lacks = [&args.lacks[..], &needless].concat();
         }
         let titles = Vec::from_iter(turn.suspects.iter().map(Subject::title)).join("; ");
         print_diagnostic(&format!("progress: repetition {number}, of {work}, for {titles}"));
-        let pair = match builds.run(&mut of_turn, false).await? {
+        let pair = match builds.run(&mut turn_load, false).await? {
             Ok(pair) => pair,
             Err(error) => {
                 lookback_command::warn(&format!("a repetition is not judged: {error}"));
@@ -169,7 +171,7 @@ pub async fn run(args: &SoakArgs, seed: u64, [baseline_log, log]: [&IncidentLog;
     Ok(if is_interrupted { INTERRUPTED } else { status })
 }
 
-/// The page and the JSON go on with the first run of the change, if that could be judged.
+/// Prints the comparison and writes its files. The HTML and JSON also show the change's first run, if it was judged.
 fn publish(
     args: &SoakArgs,
     comparison: &Comparison,

@@ -1,4 +1,5 @@
-//! Compares the runs of one invocation, the saved ones included, with `--expectations`.
+//! Compares the violations of all runs of one invocation, the saved regressions included, with the known violations in
+//! the file of `--expectations`. A violation is identified by its *cause*, such as `on-demand-backup: wrong items`.
 
 use std::collections::BTreeSet;
 
@@ -20,7 +21,7 @@ pub struct SoakGate<'a> {
     pub results: Gate<'a>,
     /// The seed of the run that the options ask for.
     pub seed: u64,
-    /// What goes wrong with the service in any of the runs; beside a baseline, with the change.
+    /// The service's incidents, such as crashes, in all runs. With a baseline, only those of the changed build.
     pub incidents: IncidentLog,
     expectations: Expectations,
     /// The causes of the runs so far.
@@ -28,7 +29,7 @@ pub struct SoakGate<'a> {
 }
 
 impl<'a> SoakGate<'a> {
-    /// Tries the output files, and reads the expectations.
+    /// Checks that the output files can be written, and reads the expectations.
     pub fn open(args: &'a SoakArgs) -> Result<Self, CommandError> {
         let options = GateOptions {
             command: "soak",

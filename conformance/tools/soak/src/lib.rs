@@ -35,7 +35,7 @@ use progress::with_progress;
 use record::{Started, Unrecorded};
 use saved::SavedRun;
 
-/// The subject of `--faults`.
+/// The name under which the report says whether `--faults` has injected anything.
 const FAULTS: &str = "faults";
 
 /// Runs the command and returns its exit status.
@@ -275,7 +275,7 @@ impl LoadSettings {
             Err(Unrecorded::Clock(why)) => {
                 print_diagnostic(&format!("not judged: {why}"));
                 gate.results.set_incomplete(&format!("the clock: {why}"));
-                // A crash is one on any clock.
+                // A crash still counts, even if the clock cannot be trusted.
                 let ended = gate.end_early(CommandError(why), gate.incidents.incidents());
                 return Ok(RunOutcome {
                     status: ended.unwrap_or(lookback_gate::outcome::NOT_JUDGED),
@@ -322,7 +322,7 @@ fn write_reports(
     has_faults: bool,
     gate: &mut SoakGate<'_>,
 ) -> Result<u8, CommandError> {
-    // Programs get the names of the history.
+    // Build the JSON first: it keeps the history's operation names, which `name_statements` replaces by SQL.
     let json = args.json.as_ref();
     let json = json.map(|path| (path, report::json(report, profile, None)));
     if args.sql.is_some() {

@@ -1,4 +1,4 @@
-//! Shows how far a run is, how long it will take, and which paths it has read.
+//! Shows how far a run is, how long it will take, and which recovery paths have returned items.
 
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -34,7 +34,7 @@ pub async fn with_progress<T>(seconds: f64, wait_s_max: f64, progress: &Progress
     result
 }
 
-/// In real time, which a moved clock outruns.
+/// Describes the real time that is left. `passed_s` and `total_s` are on the service's clock, which may run faster.
 fn time_left(passed_s: u64, total_s: u64, elapsed: Duration, wait_s_max: f64) -> String {
     match (passed_s, total_s - passed_s) {
         (0, _) => "starting".to_owned(),

@@ -37,7 +37,7 @@ pub struct Recording {
 
 /// Why there is nothing to judge.
 pub enum Unrecorded {
-    /// A second signal came.
+    /// A second signal, such as Ctrl-C, ended the run at once.
     Abandoned,
     /// The service has stopped following the moved clock.
     Clock(String),
@@ -160,8 +160,8 @@ impl Started {
     }
 }
 
-/// Examines the work that the run has waited for in vain. That moves the clock by days, so the history has to be
-/// complete.
+/// Tests whether the jobs whose polls timed out ever end, and logs those that do not. This advances the clock by days,
+/// so the history has to be complete.
 async fn log_unfinished_work(recorded: &Recorded, soak_target: &SoakTarget, log: &IncidentLog) {
     for (operation, input) in &recorded.notes.expired_polls {
         let poll = Request::of(operation, input);

@@ -26,7 +26,7 @@ pub struct SoakTarget {
     pub name: String,
     /// Whether it is the embedded server.
     pub is_embedded: bool,
-    /// Set if the service outlives the run.
+    /// Tracks what the run creates, for the clean-up. Set if the service outlives the run.
     pub owned: Option<OwnedRun>,
     /// Set with `--start-cmd`.
     pub instance: Option<Arc<Instance>>,
@@ -69,7 +69,7 @@ impl SoakTarget {
                     start_cmd: args.start_cmd.as_deref(),
                     at: &at,
                     name: &name,
-                    // The load leaves out the rest by itself.
+                    // The load itself avoids the other missing features.
                     lacks: lacks.needs().filter(|it| args.start_cmd.is_some() || *it == Need::MovableClock).collect(),
                     model: Default::default(),
                     in_process: false,

@@ -1,11 +1,11 @@
 //! Runs the admin operations of a soak test: backups, restores, exports and table deletions, concurrently with the
 //! load.
 //!
-//! The items of each are recorded in the history. Failures are counted in [`Notes`]. An operation is left out if the
-//! target *lacks* a capability that it needs: the user has declared so with `--lacks`, or the target has responded that
-//! it does not implement it. The module `lacks` has the names of the capabilities.
+//! The items that each operation returns are recorded in the history as an *artefact*. Failures are counted in
+//! [`Notes`]. An operation is left out if the target (the service under test) *lacks* a capability that it needs: the
+//! user has declared so with `--lacks`, or the target has responded that it does not implement it.
 //!
-//! The run is patient with a slow service. It tries a backup, restore or export ten times after a throttle, HTTP 5xx or
+//! The run tolerates a slow service. It tries a backup, restore or export up to ten times after a throttle, HTTP 5xx or
 //! a lost connection, and a new backup may stay invisible for 60 s, or 10 minutes on a movable clock. It restores
 //! points in time at a whole second, at a millisecond and at the latest restorable time. About half of the exports are
 //! in Ion, and on a movable clock incremental ones are compared, old images included, with the full export before them.
@@ -81,17 +81,18 @@ pub struct Driver {
     deadline_us: AtomicI64,
     /// The limit of a wait for a new table, and of any wait in real time on a movable clock, in seconds.
     wait_s_max: f64,
-    /// For each operation that describes a job: how often real time has let the job end, less how often it has not.
+    /// For each polled operation, such as DescribeBackup: how often waiting in real time let the job end, minus how
+    /// often it did not. `give_time_to_read` stops waiting once this is negative.
     real_time_gains: Mutex<BTreeMap<String, i32>>,
     /// The operations whose polls have run out of time.
     stuck_polls: Mutex<BTreeSet<String>>,
-    /// How many reads and writes have been drawn after the load.
+    /// How many reads and writes have been generated after the load.
     final_calls: AtomicUsize,
     control: Control,
     faults: faults::Faults,
 }
 
-/// The cause of a deletion that has left no SYSTEM backup.
+/// The cause (the text by which expectations identify a violation) if a table deletion leaves no SYSTEM backup.
 pub(crate) const UNLISTED_SYSTEM_BACKUP: &str = "system-backup: not listed";
 
 /// Findings that are not part of the history. They are counted by their error messages.
@@ -107,15 +108,15 @@ pub struct Notes {
     pub skipped: BTreeMap<String, u32>,
     /// For each message of `contradictions`, the causes that identify it in expectations.
     pub causes: BTreeMap<String, BTreeSet<String>>,
-    /// What the run has made of each path, and of its restart.
+    /// Whether each recovery path, and the restart of the target, was judged, and why not otherwise.
     pub coverage: BTreeMap<&'static str, Coverage>,
-    /// For each operation that describes work, the input of its last poll that has run out of real time.
+    /// For each polled operation, such as DescribeTable, the input of its last poll that timed out in real time.
     pub expired_polls: BTreeMap<String, Value>,
 }
 
 impl Notes {
-    /// Keeps a poll that has run out, if its work has had the real time that it deserves. Whether that work ever ends
-    /// can only be examined after the run, because days have to pass for it.
+    /// Remembers a poll that timed out, if the polled job has had enough real time. Whether the job ever ends can only
+    /// be tested after the run, because that advances the clock by days.
     pub(crate) fn note_expired_poll(&mut self, operation: &str, input: &Value, timed_out: TimedOut) {
         if timed_out.real >= lookback_launch::unfinished::REAL_TIME_MIN {
             self.expired_polls.insert(operation.to_owned(), input.clone());
@@ -181,8 +182,9 @@ impl Driver {
         }
     }
 
-    /// Sets the options, and notes the capabilities that they declare missing. With a `fault_seed`, some recovery calls
-    /// are sent twice. The `descriptions` of the new tables, by their names, are compared with those of their copies.
+    /// Sets the options, and notes the capabilities that they declare missing. With a `fault_seed`, some backup,
+    /// restore and export calls are sent twice. `descriptions` holds each new table's description by name, for
+    /// comparison with the tables that are restored from it.
     pub(crate) fn with_options(
         mut self,
         options: Options,
@@ -317,9 +319,9 @@ impl Driver {
         // Time-outs that differ only in their times count as the first of them.
         let message = error.to_string();
         let without_times = |text: &str| text.replace(char::is_numeric, "");
-        let is_alike =
+        let is_same_time_out =
             |other: &&String| message.ends_with("--max-wait") && without_times(other) == without_times(&message);
-        let first = counts.keys().find(is_alike).cloned();
+        let first = counts.keys().find(is_same_time_out).cloned();
         let message = first.unwrap_or(message);
         let count = counts.entry(message.clone()).or_default();
         *count = if error.counts_once() { 1 } else { *count + 1 };

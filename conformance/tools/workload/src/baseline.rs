@@ -1,8 +1,10 @@
-//! Compares a change with its baseline. It has no clock and sends nothing.
+//! Decides whether a changed build (the *change*) is worse than its *baseline* build, from soak runs of both. It has no
+//! clock and sends nothing.
 //!
-//! A history cannot be repeated, so runs are compared by their causes. The first pair of runs raises the suspects of
-//! the [`Trial`]. Each further pair is a turn for those that it is made for, and may raise more if it shows wrong data
-//! or a crash. A feature that the change no longer offers is a cause.
+//! Concurrent runs never have the same history, so they are compared by their *causes*: short texts that identify
+//! defects, such as `on-demand-backup: wrong items` or `ion: not offered`. A cause that only the change shows in the
+//! first pair of runs is a *suspect*. The [`Trial`] then asks for further pairs of runs, called *turns*, until chance
+//! is ruled out. A turn adds new suspects only for wrong data or an incident, such as a crash.
 
 mod entries;
 
@@ -19,20 +21,20 @@ use crate::report::shown::{Defect, SYSTEM_BACKUP};
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Subject {
     Cause(String),
-    /// It brings back no item on this path.
+    /// The change returns no item on this recovery path.
     Path(String),
-    /// Some of its checks are not completed.
+    /// Some checks of the change are not completed.
     Unjudged,
 }
 
 #[derive(Clone, Debug)]
 struct Suspect {
     defect: Defect,
-    /// What the baseline did in the pair that raised it.
+    /// What the baseline did in the pair of runs in which the suspect first appeared.
     baseline: String,
 }
 
-/// A comparison that is being made.
+/// The state of a comparison in progress.
 #[derive(Debug)]
 pub struct Suspects {
     /// The first run of the baseline, and of the change.
@@ -56,9 +58,9 @@ impl Suspects {
         };
         suspects.raise_causes(&first, |_| true);
         let [baseline, change] = &first;
-        let mut raise = |subject, example: &str, of_baseline: &str| {
+        let mut raise = |subject, example: &str, baseline_result: &str| {
             let defect = Defect { example: example.trim_end().to_owned(), ..Defect::default() };
-            suspects.raise(subject, Charge::NoVerdict, defect, of_baseline.to_owned());
+            suspects.raise(subject, Charge::NoVerdict, defect, baseline_result.to_owned());
         };
         let reasons = change.unjudged.join("\n");
         for path in baseline.routes().difference(&change.routes()) {
@@ -72,7 +74,7 @@ impl Suspects {
     }
 
     fn raise(&mut self, subject: Subject, charge: Charge, defect: Defect, baseline: String) {
-        // A crash often needs much work, and is no part of a run that could be repeated alone.
+        // A crash often needs the whole load before it, so a shortened run may not reproduce it.
         let scope = match defect.incident {
             Some(IncidentKind::Crash | IncidentKind::FailedRestart) => Scope::WholeRun,
             _ => Scope::Alone,
@@ -88,23 +90,23 @@ impl Suspects {
         for (cause, defect) in &change.defects {
             if counts(defect) && !self.causes[0].contains(cause) && baseline.reaches(defect) {
                 let charge = if defect.is_grave { Charge::Grave } else { Charge::Defect };
-                let of_baseline = entries::what_went_right(baseline, defect);
-                self.raise(Subject::Cause(cause.clone()), charge, defect.clone(), of_baseline);
+                let baseline_result = entries::what_went_right(baseline, defect);
+                self.raise(Subject::Cause(cause.clone()), charge, defect.clone(), baseline_result);
             }
         }
     }
 
-    /// `None` once every suspect has its standing.
+    /// The next pair of runs to make. `None` once every suspect is decided.
     pub fn next_turn(&self) -> Option<Turn<Subject>> {
         self.trial.next_turns(1, true).pop()
     }
 
-    /// Whether a suspect of this turn has stayed away from an earlier one, which may have been too short for it.
+    /// Whether a suspect of this turn did not recur in an earlier turn, whose load may have been too short.
     pub fn needs_longer(&self, turn: &Turn<Subject>) -> bool {
         turn.suspects.iter().any(|it| self.trial.has_missed_a_rerun(it))
     }
 
-    /// The values of `--lacks` that spare a turn the wait for what the baseline cannot show.
+    /// Extra values of `--lacks` for a turn, so that it does not wait for SYSTEM backups if the baseline returned none.
     pub fn needless_features(&self) -> Vec<String> {
         let [baseline, _] = &self.first;
         let is_needless = !baseline.paths.contains_key(SYSTEM_BACKUP);
@@ -131,7 +133,7 @@ impl Suspects {
                 Subject::Path(path) => Some(!run.routes().contains(path)),
                 Subject::Unjudged => Some(!run.unjudged.is_empty()),
             });
-            // What the baseline shows counts, even if the change has not reached it.
+            // If the baseline shows the defect and the change had no occasion to, count both as wrong.
             let change = change.or(baseline.filter(|is_wrong| *is_wrong));
             let both = baseline.zip(change).map(|it| <[bool; 2]>::from(it).map(Badness::of));
             self.trial.note(subject, turn.scope, both);

@@ -106,8 +106,8 @@ impl Caller {
         }
     }
 
-    /// The target as the shared wait and ledger need it: calls are not recorded, and waits pass on the recorder's
-    /// clock.
+    /// The target, wrapped for the shared polling and clean-up code. Most calls are not recorded, and waits use the
+    /// recorder's clock.
     pub(crate) fn unrecorded(&self) -> Unrecorded<'_> {
         Unrecorded::new(self, self.time.is_movable())
     }

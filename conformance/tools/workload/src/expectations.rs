@@ -1,4 +1,5 @@
-//! The file of `--expectations`: the causes of the violations that a service is known to have.
+//! The file of `--expectations`: the violations that a service is known to have. Each is listed by its *cause*, a short
+//! text such as `on-demand-backup: wrong items`.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -10,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::report::causes::WRONG_ITEMS;
 
 const VERSION: u32 = 2;
-/// The kinds into which some files of version 1 split the wrong items of a path.
+/// Some files of version 1 have these kinds in place of `wrong items`.
 const FORMER_KINDS: [&str; 3] = ["missing items", "extra items", "changed items"];
 
 /// The contents of the file. Each cause is exact text, never a pattern.
@@ -31,7 +32,7 @@ pub struct Expectations {
     intermittent: BTreeSet<String>,
 }
 
-/// The causes by their present names.
+/// The causes, with each of the [`FORMER_KINDS`] replaced by its current name.
 fn renamed(causes: &BTreeSet<String>) -> BTreeSet<String> {
     let renamed = |cause: &String| match cause.rsplit_once(": ") {
         Some((path, kind)) if FORMER_KINDS.contains(&kind) => format!("{path}: {WRONG_ITEMS}"),
@@ -51,7 +52,7 @@ impl Expectations {
         lookback_files::read(&text, VERSION).map_err(|error| invalid(&error))
     }
 
-    /// Whether another release has written the file, whose seed drew other calls and faults.
+    /// Whether another release has written the file, in which the seed generated other calls and faults.
     pub fn is_outdated(&self) -> bool {
         release::is_other(self.release.as_deref())
     }

@@ -8,6 +8,9 @@
 //! The other modules are the parts of a run. [`client`] reads and writes items, and [`artefact`] takes backups,
 //! restores and exports. Both send requests through a [`caller`], and the [`recorder`] logs them. [`time`], [`pacer`]
 //! and [`estimate`] handle the clocks, and [`faults`] injects faults. `baseline` compares the reports of two builds.
+//!
+//! In this crate, the *target* is the service under test. An *artefact* is the items that were read back from one
+//! backup, restore or export. A *movable* clock is one that the run can advance instead of waiting.
 
 pub mod artefact;
 pub mod baseline;

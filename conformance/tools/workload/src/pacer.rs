@@ -82,9 +82,9 @@ impl Pacer<'_> {
         std::future::pending().await
     }
 
-    /// Keeps the recorder's clock from running away from a still one while this task is held up. A write would
-    /// otherwise be recorded seconds after the time that the target gives it, and a correct restore would seem to hold
-    /// a later write.
+    /// Keeps the recorder's clock from running far ahead of a target clock that stands still, while this task is
+    /// delayed. A write would otherwise be recorded seconds after the time that the target gives it, and a correct
+    /// restore would seem to hold a later write.
     pub(crate) fn limit_lag(&self) {
         if self.stands_still {
             self.caller.time.halt_at(self.followed_us + STILL_CLOCK_LAG_US_MAX);

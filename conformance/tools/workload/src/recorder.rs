@@ -180,7 +180,7 @@ impl Inner {
     }
 }
 
-/// An entry as the file has it. The reason of a failure may quote the address of the service.
+/// An entry as a line of the file. Secrets are hidden, because a failure's reason may quote the service's address.
 fn line_of(entry: &Entry) -> String {
     let mut line = Vec::new();
     append_line(entry, &mut line);

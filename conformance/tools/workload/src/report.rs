@@ -1,8 +1,8 @@
-//! Checks a recorded run against a contract.
+//! Checks a recorded run against a *contract*: the guarantees that the service makes.
 //!
-//! A missing backup is a violation also under the contract `dynamodb`, where `history check` calls it unknown because
-//! another client may have deleted it. The run owns its tables and backups, and reads the recovery status of a table
-//! just before it deletes the table.
+//! A missing backup is a violation here even under the contract `dynamodb`. `history check` calls it unknown there,
+//! because another client may have deleted it. But a soak run owns its tables and backups, and reads a table's recovery
+//! status just before it deletes the table.
 
 pub(crate) mod causes;
 pub(crate) mod evidence;
@@ -116,14 +116,14 @@ impl Report {
         self.conclusion_in(self.compared.has_expectations)
     }
 
-    /// A gate asks only whether the service has got worse, so there one that offers no recovery is judged by its live
-    /// tables.
+    /// `is_gate` means that the run is compared with expectations or a baseline. The question is then only whether the
+    /// service has got worse, so a service without any recovery path can pass on its reads and writes alone.
     fn conclusion_in(&self, is_gate: bool) -> Conclusion {
         let needs_recovery = !is_gate || !evidence::offers_no_recovery(&self.recorded.notes.coverage);
         let Recorded { notes, lost: lost_tables, interrupted, .. } = &self.recorded;
         let mut conclusion = Conclusion::of_store(&self.verdict, needs_recovery);
         let Conclusion { violated, unjudged, .. } = &mut conclusion;
-        let of_history = violated.len();
+        let history_violation_count = violated.len();
         let failure_count: u32 = notes.contradictions.values().sum();
         match failure_count {
             0 => {}
@@ -132,7 +132,7 @@ impl Report {
         }
         violated.extend(lost_tables.iter().map(|table| format!("{table} is gone, though it was never deleted")));
         if self.worst_outside_history().is_some() {
-            violated.rotate_left(of_history);
+            violated.rotate_left(history_violation_count);
         }
         violated.extend_from_slice(&self.compared.withdrawn);
         unjudged.extend_from_slice(&self.compared.unjudged);

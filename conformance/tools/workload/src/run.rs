@@ -69,7 +69,7 @@ pub struct Options {
     pub restarts: Option<Arc<Instance>>,
     /// Whether the target may work in threads and on real timers, which a moved clock does not speed up.
     pub needs_real_time: bool,
-    /// Whether the run ends by taking every path even if its profile is not the built-in one of its seed.
+    /// Whether the run ends by trying every recovery path even if its profile is not a built-in one.
     pub takes_every_path: bool,
 }
 
@@ -82,7 +82,7 @@ pub struct Progress {
     pub artefacts: AtomicU64,
     /// Seconds elapsed since the run began, including advances of a movable clock.
     pub passed_s: AtomicU64,
-    /// The paths on which items have come back.
+    /// The recovery paths that have returned items.
     pub paths: Mutex<Vec<String>>,
 }
 
@@ -290,7 +290,7 @@ impl Run<'_> {
         driver.set_deadline(time.now_us() + drain_us);
         let lost_tables = driver.final_scans().await;
         if lost_tables.is_empty() {
-            // A profile from a file takes only the paths that it lists.
+            // A profile from a file is limited to the recovery paths that its operations use.
             let built_in = [Profile::drawn(self.plan.seed), Profile::steady()];
             let listed = Some(&self.plan.profile).filter(|it| !built_in.contains(it) && !self.options.takes_every_path);
             driver.take_every_path(listed, drain_us).await;

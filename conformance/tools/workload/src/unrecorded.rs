@@ -1,5 +1,5 @@
-//! The target behind a [`Caller`], for polls, listings and the clean-up. Only the calls about backups and recovery
-//! windows enter the history.
+//! Wraps the target of a [`Caller`] for polls, listings and the clean-up, whose calls are mostly kept out of the
+//! history. Only the calls about backups and recovery windows are recorded.
 
 use std::time::Duration;
 
@@ -48,7 +48,7 @@ impl lookback_client::wrapper::Wrapper for Unrecorded<'_> {
             let raw = self.caller.target.call(request).await?;
             let interval_us = (called_us, time.now_us());
             drop(clock_guard);
-            // Only the headers of these responses tell the time, and their bodies may be large.
+            // Only the headers of these responses are needed for the clock estimate, and their bodies may be large.
             let answer = Answer { raw, json: None };
             self.caller.observe_clock(request.operation.name(), interval_us, &answer);
             Ok(answer.raw)

@@ -1,5 +1,5 @@
-//! The crashes of the services that a comparison has started. They keep it from passing, whatever it has measured
-//! before.
+//! Collects the crashes of the services that the benchmark has started. A crash keeps the run from passing, whatever
+//! was measured before it. A *gate* is a run with `--max-slowdown`, which compares a *candidate* build with a baseline.
 
 use lookback_reporting::incidents::{Incident, IncidentKind, IncidentLog, Incidents};
 use serde::Deserialize;
@@ -28,8 +28,8 @@ pub fn of_all(participants: &mut [Participant]) -> Incidents {
     log.incidents()
 }
 
-/// The crash of a gate's candidate, which one of the baseline excuses. Otherwise it stays unproven, because each build
-/// has only one process. The baseline is the first participant.
+/// The crash of a gate's candidate. A crash of the baseline, which is the first participant, excuses it. Otherwise it
+/// is reported as unproven, because each build ran in only one process.
 pub fn of_candidate(participants: &mut [Participant]) -> Incidents {
     let (baseline, candidate) = participants.split_at_mut(participants.len().min(1));
     of_all(candidate).beside(&of_all(baseline))

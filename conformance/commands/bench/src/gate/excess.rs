@@ -1,24 +1,25 @@
 //! Decides whether something occasional, an error or a pause, happens to the candidate more often than to the baseline.
 //!
-//! Only a round in which it happens to one service says anything. Between equal services, a fair coin picks that one,
-//! whatever the load on the machine. As in [`super::interval`], the evidence is a mean of likelihood ratios, so it may
-//! be read after every round.
+//! Only a round in which the event happens to just one service says anything. If the services are equal, each is as
+//! likely to be that one, whatever the load on the machine. The candidate's *lead* is its events minus the baseline's.
+//! As in [`super::interval`], the evidence is a mean of likelihood ratios, so it may be read after every round.
 //!
 //! The candidate fails if it surely has more errors, and its share of failed tries is over 1.5 times the baseline's. It
-//! also fails if it surely has more pauses, and its mean time is beyond the limit. A *pause* is a turn that is behind
-//! the other by more than the baseline's usual time. What happens less than about once in 15 rounds can go unseen.
+//! also fails if it surely has more pauses, and its mean time is beyond the limit. A service has *paused* in a round if
+//! it is slower than the other by more than the baseline's usual time. An event that happens less than about once in 15
+//! rounds can go unseen.
 
 use serde::{Deserialize, Serialize};
 
 /// The alternatives that the evidence averages: the lead that the candidate is expected to have in such a round.
 const ALTERNATIVES: [f64; 2] = [0.5, 0.95];
-/// So many rounds nearly always meet what happens in every tenth.
+/// This many rounds nearly always include an event that happens in one round of ten.
 pub const ROUNDS_WANTED: usize = 30;
-/// A single event can never be told from chance, and must not keep a gate waiting for a second one.
+/// The least lead that is suspect. A single event may be chance, and must not keep the gate waiting for a second.
 const LEAD_MIN: f64 = 1.5;
-/// Nor must events in a smaller share of the rounds.
+/// The least lead that is suspect, as a share of the rounds.
 const LEAD_SHARE_MIN: f64 = 0.02;
-/// After the wanted rounds, less evidence than that of five events in a row does not keep an operation from passing.
+/// After [`ROUNDS_WANTED`] rounds, an operation may pass with less evidence than this: about five events in a row.
 const LIKELY_EVIDENCE: f64 = 16.0;
 
 /// Whether the candidate has more of the events.
@@ -43,8 +44,7 @@ pub struct Tally {
 }
 
 impl Tally {
-    /// `lead` is the number of the candidate's events in this round less the baseline's. One round counts for at most
-    /// one.
+    /// Adds a round. `lead` is the candidate's events minus the baseline's, and is clamped to the range from -1 to 1.
     pub fn record(&mut self, lead: f64, matters: bool) {
         let lead = lead.clamp(-1.0, 1.0);
         for (sum, expected) in self.log_likelihood_ratios.iter_mut().zip(ALTERNATIVES) {
@@ -65,7 +65,8 @@ impl Tally {
         self.matters && self.lead >= lead_min && self.evidence() > 1.0
     }
 
-    /// Between equal services, it is ever [`Excess::Sure`] with a probability of at most `risk`.
+    /// The verdict so far. If the services are equal, the chance that it ever becomes [`Excess::Sure`] is at most
+    /// `risk`.
     pub fn excess(&self, risk: f64) -> Excess {
         let evidence = self.evidence();
         if self.matters && evidence * risk >= 1.0 {

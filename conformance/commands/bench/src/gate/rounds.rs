@@ -1,4 +1,5 @@
-//! Prepares the two services of a gate, and times their turns.
+//! Runs the measurements of a *gate*, which decides whether a candidate build is slower than its baseline. It prepares
+//! both services, and then runs *rounds*, in which each service gets one short *turn* at the same operation.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -130,8 +131,8 @@ impl<'p> Side<'p> {
         Self { role, participant, prepared }
     }
 
-    /// A load that gets no response in time is only known to be that slow, so it has a time only if
-    /// `is_lower_bound_enough`.
+    /// Runs and times one turn. If a request of the load times out, only a lower bound of its time is known. The turn
+    /// then has a time only if `is_lower_bound_enough`, which holds for the candidate: the bound can prove it slower.
     async fn turn(&mut self, (index, operation): (usize, Operation), is_lower_bound_enough: bool) -> Turn {
         let (time_s, totals, failure) = match operation {
             Operation::Recovery(kind) => {
@@ -187,7 +188,7 @@ async fn fill(participant: &mut Participant, name: &str, size: usize) -> Result<
     filled.map_err(|failure| created.err().unwrap_or(Unready::NoTable(failure)))
 }
 
-/// Returns the requests of a load.
+/// Runs an operation without timing it. Returns its prepared requests, or none for a backup, restore or export.
 async fn warm_up(participant: &mut Participant, operation: &Operation) -> Result<Vec<Vec<u8>>, Failure> {
     let (workload, connections) = match operation {
         Operation::Load(workload, connections) => (workload, *connections),
@@ -207,19 +208,19 @@ async fn round(
     is_baseline_first: bool,
 ) -> Round {
     use Unready::{NoTable, Rejects, Unavailable};
-    let located = |side: &Side<'_>, why: &Failure| format!("{}: {why}", side.role);
+    let with_role = |side: &Side<'_>, why: &Failure| format!("{}: {why}", side.role);
     let unready = [&*baseline, &*candidate].map(|it| it.prepared.get(operation.0)?.as_ref().err());
     match (unready, operation.1) {
         // What the baseline cannot do either is not the candidate's fault.
         ([Some(Rejects(Failure::Lacks)), _], _) => return Round::LeftOut(None),
         ([Some(Rejects(why)), _] | [Some(Unavailable(why)), Some(Rejects(_) | Unavailable(_))], _) => {
-            return Round::LeftOut(Some(located(baseline, why)));
+            return Round::LeftOut(Some(with_role(baseline, why)));
         }
         ([Some(NoTable(why) | Unavailable(why)), _], _) => {
-            return Round::Unprepared(located(baseline, why));
+            return Round::Unprepared(with_role(baseline, why));
         }
         ([_, Some(NoTable(why))], _) | ([_, Some(Rejects(why) | Unavailable(why))], Operation::Load(..)) => {
-            return Round::Unprepared(located(candidate, why));
+            return Round::Unprepared(with_role(candidate, why));
         }
         _ => {}
     }

@@ -1,4 +1,4 @@
-//! The words of a gate's report, which the terminal and the page share.
+//! The texts that report whether a candidate build is slower than its baseline, for the terminal and the HTML page.
 
 use lookback_command::counted;
 use lookback_gate::baseline::{self, BaselineStanding, Entry, Sides};

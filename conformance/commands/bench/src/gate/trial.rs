@@ -1,4 +1,5 @@
-//! Collects the rounds of a gate, and decides which operation needs the next one. It has no clock and sends nothing.
+//! Collects the *rounds* of a gate (one timing of the baseline and one of the candidate at the same operation), updates
+//! each operation's statistics, and decides which operation needs the next round. It has no clock and sends nothing.
 
 use std::time::Duration;
 
@@ -8,13 +9,13 @@ use crate::ratio::median;
 
 /// The risk of calling any operation slower that is not. Each operation could fail the gate, so they share it.
 const FALSE_ALARM_RISK: f64 = 0.01;
-/// The same for its errors, and again for its pauses.
+/// The risk of wrongly finding that the candidate has more errors, and separately more pauses.
 const FALSE_EXCESS_RISK: f64 = 0.005;
 /// By this factor the candidate's share of failed tries has to exceed the baseline's.
 const FAILURE_RATIO_MAX: f64 = 1.5;
 /// The risk of passing an operation that is slower. The gate passes only if all do, so this one need not be shared.
 const FALSE_PASS_RISK: f64 = 0.05;
-/// An operation that seems worse gets so many times the time of another, since it alone can decide the gate.
+/// An operation that seems worse gets this many times as much time as another, since it alone can fail the gate.
 const SUSPECT_SHARE: u32 = 6;
 /// After the baseline has failed in so many rounds in a row, an operation is given up.
 const FAILURES_IN_A_ROW_MAX: usize = 10;
@@ -25,7 +26,7 @@ pub enum Round {
     Turns([Turn; 2]),
     /// The baseline does not offer the operation, or always fails at it for this reason.
     LeftOut(Option<String>),
-    /// Why a service is not ready for the operation. That happened once, so it is no evidence.
+    /// Why a service is not ready for the operation. A single failed preparation proves nothing.
     Unprepared(String),
 }
 
@@ -47,7 +48,7 @@ struct Series {
     sorted_baseline_means_s: Vec<f64>,
     errors: Tally,
     pauses: Tally,
-    /// The time of its rounds, divided by its share in each.
+    /// The time of its rounds. A round in which it seemed worse counts only `1 / SUSPECT_SHARE` of its time.
     spent: Duration,
     failures_in_a_row: usize,
     is_given_up: bool,
@@ -117,8 +118,8 @@ impl Trial {
         })
     }
 
-    /// The number of operations that still need rounds. An alarm has to last for as many rounds again, because other
-    /// load can hold up one service for several rounds in a row.
+    /// The number of operations that still need rounds. An operation that is found slower must stay so for as many
+    /// rounds again, because other load can hold up one service for several rounds in a row.
     pub fn open_count(&self) -> usize {
         let open = self.in_doubt().filter(|(_, verdict, series)| {
             *verdict != Verdict::Slower || series.rounds_to_alarm > Some(series.rounds / 2)
@@ -126,8 +127,8 @@ impl Trial {
         open.count()
     }
 
-    /// The operation in doubt that has had the least of its share, as long as any is open. So the rounds of each are
-    /// spread over the whole run, and a burst of other load takes few of them.
+    /// The undecided operation that has had the least time so far, or `None` once no operation needs rounds. This
+    /// spreads the rounds of each operation over the whole run, so that a burst of other load affects few of them.
     pub fn next_operation(&self) -> Option<usize> {
         let (index, ..) = self.in_doubt().min_by_key(|(.., series)| series.spent)?;
         (self.open_count() > 0).then_some(index)

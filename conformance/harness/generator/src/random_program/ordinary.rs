@@ -1,18 +1,22 @@
-//! Generates *ordinary* programs, which do what an everyday application does, and assert nothing but its recoveries.
-//! `check` decides the promises by them. The entry point is [`OrdinaryPlan::script`].
+//! Generates *ordinary* programs, which do what an everyday application does, and assert only that its items can be
+//! recovered. `check` uses them to test the *promises*: DynamoDB's main guarantees, such as that a backup survives its
+//! table. The entry point is [`OrdinaryPlan::script`].
 //!
-//! Their goals are pairs: each of the `events` with each path. The events are shuffled by the seed and dealt to the
-//! programs, so that every seed reaches every pair, but in other company. Each [`Shift`] of programs gets all events:
+//! For example, a program writes items, backs the table up, adds an index, and then restores the backup. Adding the
+//! index is an *event*: something that may happen between a write and its recovery. A run should combine each event
+//! with each *recovery path* (on-demand backup, SYSTEM backup, point-in-time restore, export). So the events are
+//! shuffled by the seed and dealt to the programs like cards. Every seed covers every combination, but groups the
+//! events differently.
 //!
 //! | module | what it has |
 //! | --- | --- |
-//! | `events`, `window` | whatever can lie between a write and its recovery |
-//! | `lives` | the round that takes an event through every path, and the ways in which one table follows another |
+//! | `events`, `window`, `jobs` | the list of events, and their code |
+//! | `lives` | the *life* of a table, from its creation through its events to its deletion and replacement |
 //! | `writes` | the kinds of write |
-//! | `captures` | the states that are recovered, their recoveries, and the waits |
-//! | `aftermath` | what becomes of the backups of deleted tables |
-//! | `one_round` | the history for a service that is as slow as DynamoDB |
-//! | `scenes` | the last programs, which have much of one thing in place of events |
+//! | `captures` | *captures* (table states that are saved for a later recovery), their recoveries, and the waits |
+//! | `aftermath` | the end of a program, which checks the backups of deleted tables |
+//! | `one_round` | the shorter program for a service that is as slow as DynamoDB |
+//! | `scenes` | the last programs of a run, which have no events, but many items, versions or backups |
 
 mod aftermath;
 mod captures;
@@ -40,19 +44,20 @@ use events::{EVENTS, Event};
 use lives::SUCCESSIONS;
 use scenes::SCENES;
 
-/// Some programs that share the events among them.
+/// A group of consecutive programs that together run every event.
 struct Shift {
     program_count: u64,
     /// How many tables follow each other in each program.
     life_count: usize,
     /// How often each event is dealt.
     deck_count: usize,
-    /// The paths that they keep off. What one path stores can hide a defect of another.
+    /// The recovery paths that these programs do not use. Data stored for one recovery path can hide a defect of
+    /// another.
     avoids: &'static [Feature],
 }
 
 const SHIFTS: [Shift; 3] = [
-    // Each event meets a new table, and a successor.
+    // Each event happens once to the first table of a program, and once to a table that has replaced a deleted one.
     Shift { program_count: 14, life_count: 2, deck_count: 2, avoids: &[] },
     Shift {
         program_count: 3,
@@ -63,12 +68,12 @@ const SHIFTS: [Shift; 3] = [
     Shift { program_count: 5, life_count: 3, deck_count: 1, avoids: &[Feature::Backups] },
 ];
 
-/// The seed shifts the turns that programs take at key types and settings by less than this.
+/// Programs rotate through the key types and settings. The seed adds an offset below this count to that rotation.
 const ROTATION_COUNT: u64 = 1_000;
 
 const PATHS: [Feature; 4] = [Feature::Backups, Feature::SystemBackups, Feature::PointInTime, Feature::Exports];
 
-/// What is known of an ordinary program before it is generated.
+/// The inputs from which an ordinary program is generated.
 #[derive(Clone, Debug)]
 pub struct OrdinaryPlan {
     pub seed: u64,
@@ -76,20 +81,20 @@ pub struct OrdinaryPlan {
     pub number: u64,
     /// The features that it may use.
     ///
-    /// Each of [`Feature::Backups`], [`Feature::SystemBackups`], [`Feature::PointInTime`] and [`Feature::Exports`]
-    /// stands for its path alone here, whatever [`Feature::needs`] says. To keep a program off a path, remove that one
-    /// feature, and keep those that need it. For example, with `Exports` and without `PointInTime`, it turns recovery
-    /// on and exports, but restores no time.
+    /// Here each of [`Feature::Backups`], [`Feature::SystemBackups`], [`Feature::PointInTime`] and [`Feature::Exports`]
+    /// enables only its own recovery path, whatever [`Feature::needs`] says. To exclude a recovery path, remove that
+    /// one feature, and keep the features that need it. For example, with `Exports` and without `PointInTime`, the
+    /// program turns point-in-time recovery on and exports, but never restores to a point in time.
     pub features: BTreeSet<Feature>,
-    /// The limit on the total of its waits. `None` on a movable clock.
+    /// The limit on the total of its waits. `None` on a movable clock, which Lookback can advance instead of waiting.
     pub wait_s_max: Option<i64>,
 }
 
 impl OrdinaryPlan {
-    /// How many programs a run has, numbered from 0. Together they reach every pair.
+    /// How many programs a run has, numbered from 0. Together they combine each event with each recovery path.
     pub const COUNT: u64 = Self::WITH_EVENTS_COUNT + SCENES.len() as u64;
 
-    /// How many of them have events. They come first.
+    /// How many programs have events. They come before the scenes.
     pub(super) const WITH_EVENTS_COUNT: u64 = {
         let [first, second, third] = &SHIFTS;
         first.program_count + second.program_count + third.program_count
@@ -119,11 +124,11 @@ impl OrdinaryPlan {
         let mut state = MachineState::new(self.features.iter().copied());
         state.wait_s_left = self.wait_s_max;
         let is_avoided = |feature: &Feature| shift.is_some_and(|it| it.avoids.contains(feature));
-        let is_usable = |it: &Feature| *it == Feature::NoLag || Self::features().any(|own| own == *it);
+        let is_usable = |feature: &Feature| *feature == Feature::NoLag || Self::features().any(|it| it == *feature);
         state.features.retain(|it| is_usable(it) && !is_avoided(it));
-        // A real clock allows one capture for each program, which those of the first shift make best use of.
+        // On a real clock, a program has time for only one capture, so only the first shift runs.
         let lacks_time = self.wait_s_max.is_some() && position != self.number;
-        // Such a shift would only repeat the first one.
+        // If the plan already lacks the recovery paths that a shift avoids, the shift would only repeat the first one.
         let avoids_nothing = shift.is_some_and(|it| !it.avoids.is_empty())
             && PATHS.iter().all(|path| !(is_avoided(path) && self.features.contains(path)));
         if lacks_time || avoids_nothing || !PATHS.into_iter().any(|path| state.has(path)) {
@@ -152,7 +157,7 @@ impl OrdinaryPlan {
         script
     }
 
-    /// The program's shift and its position in that, or `None` and its position among the scenes.
+    /// The program's shift and its position in the shift, or `None` and its position among the scenes.
     fn place(&self) -> (Option<&'static Shift>, u64) {
         let mut position = self.number;
         for shift in &SHIFTS {
@@ -164,9 +169,10 @@ impl OrdinaryPlan {
         (None, position)
     }
 
-    /// The events of each life of the program at this position of its shift.
+    /// The events of the program at this position of its shift, as one list for each table life.
     fn lives(&self, shift: &Shift, position: u64) -> Vec<Vec<Event>> {
-        // All programs of a shift have to shuffle alike, and not as any program generates.
+        // All programs of a shift must get the same shuffled deck. Inverting the seed keeps that shuffle independent of
+        // the programs' own random choices.
         let first_number = self.number - position;
         let mut rng = SeededRng::new(!self.seed, first_number);
         let mut lives = Vec::new();
@@ -181,6 +187,7 @@ impl OrdinaryPlan {
 }
 
 impl Generator {
+    /// The program for a movable clock: one table for each entry of `lives`, each replacing the one before.
     fn live_in_succession(&mut self, lives: &[Vec<Event>], first_succession: usize) {
         let mut successions = SUCCESSIONS.into_iter().cycle().skip(first_succession).step_by(3);
         let mut table = self.begin_first_life();
@@ -193,8 +200,8 @@ impl Generator {
         self.generate_aftermath(table);
     }
 
-    /// On a real clock, the events of the first life come before the only capture, and the others after it. No event
-    /// gets time to wait.
+    /// The program for a real clock. It uses one table, with the events of the first life before the only capture, and
+    /// the others after it. All waiting time is marked as spent while events run, so that no event uses it up.
     fn live_around_one_capture(&mut self, lives: &[Vec<Event>]) {
         let total_s = self.state().wait_s_left.known("the time for waits");
         let for_capture_s = total_s.min(2 * BAND_S);

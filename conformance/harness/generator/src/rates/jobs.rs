@@ -1,7 +1,8 @@
-//! More restores and exports in a row than their quotas allow at once, in *waves* whose jobs run at the same time.
+//! Tests the quotas of concurrent restores and exports. A program starts a *wave* of jobs that is within the quota,
+//! waits for the wave to end, and starts the next, until it has run more jobs in total than the quota allows at once.
 //!
-//! A service that does not give a job's slot back, or takes one for a rejected request, runs out of slots. One whose
-//! quota is too low refuses a large wave. The note of each request says what its refusal means.
+//! A service runs out of slots if it does not free the slot of a finished job, or takes one for a rejected request. A
+//! service whose quota is too low rejects part of a large wave. Each request has a note that explains such a rejection.
 
 use lookback_case_format::program::build::wait;
 use lookback_case_format::program::{Action, Call, Program};
@@ -18,10 +19,10 @@ const CONCURRENT_EXPORTS_MAX: u32 = 300;
 /// DynamoDB throttles after about 20 exports, and accepts one every 1.5 s (RATE-011).
 const EXPORTS_PER_WAVE: u32 = 19;
 const EXPORT_WAVE_S: f64 = 30.0;
-/// A pause of over a second follows so many calls. It keeps each operation of the restores within its rate.
+/// The calls between two pauses of `SECOND_S`. The pauses keep each operation of the restores within its rate limit.
 const CALLS_PER_SECOND: u32 = 10;
 const SECOND_S: f64 = 1.1;
-/// The backups of a program on a real clock, which leaves most of the quota to the cases beside it.
+/// The size of a wave of restores on a real clock. It leaves most of the quota to the cases that run concurrently.
 const REAL_WAVE_MAX: u32 = 18;
 
 const TABLE: &str = "orders";
@@ -33,7 +34,7 @@ enum Restore {
 }
 
 impl Restore {
-    /// One backup feeds one restore at a time (RESTORE-015), so each `place` in a wave has its own.
+    /// One backup feeds one restore at a time (RESTORE-015), so each `place` in a wave has its own backup.
     fn call(self, place: u32, target: &str) -> Call {
         match self {
             Self::FromBackup => {
@@ -73,7 +74,7 @@ fn noted(mut call: Call, refusal: &str) -> Action {
     Action::Call(call)
 }
 
-/// The steps, with a pause after each second's worth.
+/// The steps, with a pause before each group of [`CALLS_PER_SECOND`].
 fn paced(steps: impl IntoIterator<Item = Action>) -> Vec<Action> {
     let mut paced = Vec::new();
     for (number, step) in (0..).zip(steps) {
@@ -114,8 +115,8 @@ impl Generator {
         self.program("RATE-007", &[TABLE], steps)
     }
 
-    /// Each kind exceeds the quota in all. On a movable clock, its last wave takes the whole quota, which shows a
-    /// single lost slot.
+    /// The kind and size of each wave. The waves of each kind together exceed the quota. On a movable clock, the last
+    /// wave of each kind needs the whole quota, which reveals even a single leaked slot.
     fn waves_of_restores(&mut self) -> Vec<(Restore, u32)> {
         if !self.has_movable_clock() {
             return vec![(Restore::FromBackup, REAL_WAVE_MAX); 3];
@@ -130,14 +131,15 @@ impl Generator {
         waves
     }
 
-    /// Restores to a table that exists. The patterns of rates have enough of those from a backup.
+    /// Point-in-time restores that are rejected because their target exists, and so must not take slots. `patterns`
+    /// already sends enough rejected restores from backups.
     fn rejected_restores(&self) -> Vec<Action> {
         let mut steps = Vec::new();
         if self.has_point_in_time {
             let rejected = Restore::ToPointInTime.call(0, &variable(TABLE)).observed();
             let enabling = Call::new(Api::UpdateContinuousBackups, enable_recovery(TABLE));
             steps.push(Action::Call(enabling));
-            // The restores of earlier programs end too.
+            // This wait also lets the restores of earlier programs end.
             steps.push(wait((2 * HOUR_S + LAG_WAIT_S) as f64));
             steps.extend(paced((0..CONCURRENT_RESTORES_MAX).map(|_| Action::Call(rejected.clone()))));
         } else {
@@ -146,7 +148,7 @@ impl Generator {
         steps
     }
 
-    /// Only the last export of a wave is seen to end, which is enough to stay below the quota. A real clock has time
+    /// Waits only for the last export of each wave, which is enough to stay below the quota. A real clock has time
     /// for one wave.
     pub(super) fn exports_program(self) -> Program {
         let wave_count = match self.has_movable_clock() {

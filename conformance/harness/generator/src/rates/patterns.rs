@@ -1,6 +1,7 @@
-//! The patterns of calls, by the kinds of defect that they show in a rate limiter.
+//! Tests rate limits with timed patterns of calls. A pattern is a list of *beats*: calls that are sent together after a
+//! pause, perhaps repeatedly. Each pattern exposes certain defects of a rate limiter:
 //!
-//! | pattern | a limiter that |
+//! | pattern | exposes a limiter that |
 //! | --- | --- |
 //! | pairs | spaces its calls, or rejects a repeated request |
 //! | bursts | refills slowly |
@@ -36,7 +37,7 @@ const TABLES: [(&str, &str); 2] = [("orders", "first"), ("users", "second")];
 /// sent again.
 const SHARE_OF_REAL_TIME: f64 = 0.6;
 
-/// What the calls are about.
+/// The table, and its backup, that a call names.
 #[derive(Clone, Copy)]
 enum Subject {
     FirstTable,
@@ -83,8 +84,8 @@ fn all_but_create() -> impl Iterator<Item = Api> {
 }
 
 impl Generator {
-    /// The plainest patterns come first, so that the name of the first to fail says least. `None` if no pattern fits
-    /// into the time.
+    /// The simplest patterns come first, so that a failure is reported with the simplest pattern that shows it. `None`
+    /// if no pattern fits into the time.
     pub(super) fn patterns_program(mut self) -> Option<Program> {
         let mut patterns = vec![self.pairs(), self.bursts(), self.uneven_groups(), self.rejected_requests()];
         patterns.extend(self.quiet_after_excess());
@@ -133,8 +134,8 @@ impl Generator {
         named("in bursts a second apart", vec![beat(SECOND_MS, 2, burst)])
     }
 
-    /// Each second has the full rate, in groups that follow each other more quickly than a token is earned, and then a
-    /// pause.
+    /// Sends each second's allowance in five groups and then pauses. The groups are closer together than the interval
+    /// at which a token bucket gains a token.
     fn uneven_groups(&mut self) -> RatePattern {
         let mut beats = Vec::new();
         for _ in 0..3 {
@@ -157,8 +158,8 @@ impl Generator {
     /// places.
     fn quiet_after_excess(&mut self) -> [RatePattern; 2] {
         let operations = self.random.shuffled(LIMITED.to_vec());
-        let (one, other) = operations.split_at(LIMITED.len() / 2);
-        [(one, other), (other, one)].map(|(exceeding, others)| {
+        let (first_half, second_half) = operations.split_at(LIMITED.len() / 2);
+        [(first_half, second_half), (second_half, first_half)].map(|(exceeding, others)| {
             let mut excess = Vec::new();
             for operation in exceeding {
                 let extra_count = self.count_between(35, 45);
@@ -182,7 +183,8 @@ impl Generator {
         named("in steady calls with short pauses", beats.into())
     }
 
-    /// One operation goes on for half a minute. On a movable clock, they begin just before midnight.
+    /// Calls all operations but CreateBackup at their full rates for 10 s, and two of them for 22 s more. On a movable
+    /// clock, the pattern begins just before midnight.
     fn full_rates(&mut self) -> RatePattern {
         let on_both_tables = |operation| {
             let first_count = rate(operation) / 2;
@@ -207,7 +209,8 @@ impl Generator {
         }
     }
 
-    /// Each pattern polls more slowly than the one before it, so that the first goes on in the others.
+    /// Each pattern polls more slowly than the one before it, so together they are one long, uninterrupted series of
+    /// polls.
     fn slow_polling(&mut self) -> [RatePattern; 3] {
         let lengths = [("minutes", 4 * SECOND_MS, 80), ("an hour", 50 * SECOND_MS, 70), ("a day", 50 * MINUTE_MS, 30)];
         lengths.map(|(length, pause_ms, rounds)| {
@@ -218,9 +221,9 @@ impl Generator {
         })
     }
 
-    /// Two bursts are a whole minute, hour or number of days apart, in the middle of a second.
+    /// Two bursts that are a whole minute, hour or number of days apart, and begin in the middle of a second.
     fn bursts_after_pauses(&mut self) -> [RatePattern; 3] {
-        // More milliseconds than a signed number of 32 bits holds.
+        // This many milliseconds overflow a signed 32-bit integer.
         let weeks_ms = self.between(26, 45) * DAY_MS;
         let pauses = [("a minute", MINUTE_MS), ("an hour", HOUR_MS), ("weeks", weeks_ms)];
         pauses.map(|(length, pause_ms)| {

@@ -1,6 +1,6 @@
 //! Implements [`Admin`], through which `lookback-traffic` runs its backup, restore and export procedures on the target.
 //!
-//! Each procedure yields an [`Artefact`].
+//! Each procedure yields an [`Artefact`]: the items that were read back from the backup, restore or export.
 
 use std::ops::Deref;
 use std::sync::Arc;
@@ -36,9 +36,9 @@ pub(super) struct AdminClient<'a> {
     pub is_incremental: AtomicBool,
     /// Whether that export lists a key twice.
     pub has_duplicates: AtomicBool,
-    /// The time of a restore whose response does not report one.
+    /// The point in time to record for a restore whose response does not report one.
     pub default_anchor_us: Option<i64>,
-    /// How many restarts had begun when it sent its last request.
+    /// How many restarts of the target had begun when this client sent its last request.
     pub restarts_before_job: AtomicU64,
 }
 
@@ -145,7 +145,7 @@ impl Admin for AdminClient<'_> {
             ExportRecord::Change(change) => Some(change.clone()),
             ExportRecord::Item(_) => None,
         }));
-        // `contradicted` gets only a message, from which no cause may be taken.
+        // `contradicted` needs this flag to choose its cause. It gets only a message, whose wording may change.
         let has_duplicates = has_duplicate_key(&changes);
         self.has_duplicates.store(has_duplicates, Ordering::Relaxed);
         Ok(records)

@@ -1,5 +1,8 @@
-//! Looks at the source before a restore is blamed for its indexes. What the live table gets wrong too is reported as
-//! the defect of the live table.
+//! Checks the indexes of a restored table (a *copy*), and decides whether a defect is the restore's or the source's.
+//!
+//! For example, an index of the copy lacks an entry. If the same index of the *live table* (the source, which clients
+//! write to) lacks entries too, the restore has only repeated a defect, and the live table is blamed. A live index can
+//! be compared with its table only while nothing writes, so the copy waits as a *suspect* until the load is over.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
@@ -31,7 +34,7 @@ pub(super) struct Control {
 struct State {
     /// Whether the load is over. Until then, a live index cannot be compared with its table.
     is_quiet: bool,
-    /// The copies with wrong index entries that wait for that.
+    /// The copies with wrong index entries that wait for the end of the load.
     suspects: Vec<Artefact>,
     /// How the entries of live indexes were wrong, by the names of the table and the index.
     flaws: BTreeMap<(String, String), BTreeSet<IndexFlaw>>,
@@ -63,25 +66,25 @@ impl Driver {
         }
     }
 
-    /// Records the copies with wrong index entries, without the indexes whose live ones are wrong in the same way. The
-    /// load must be over.
+    /// Records the copies with wrong index entries. If a live index is wrong in the same way, it is reported instead,
+    /// and the copy's index is left out of the history. The load must be over.
     pub(super) async fn record_suspects(&self) {
         lock(&self.control.state).is_quiet = true;
         let suspects = std::mem::take(&mut lock(&self.control.state).suspects);
-        let mut read = BTreeSet::new();
+        let mut scanned_indexes = BTreeSet::new();
         for mut artefact in suspects {
             let request = self.create_request(&artefact.table);
             for index in std::mem::take(&mut artefact.indexes) {
-                let own = flaws(&index, &request, &artefact.items);
+                let copy_flaws = flaws(&index, &request, &artefact.items);
                 let key = (artefact.table.clone(), index.name.clone());
-                if !own.is_empty()
-                    && read.insert(key.clone())
+                if !copy_flaws.is_empty()
+                    && scanned_indexes.insert(key.clone())
                     && let Ok(live) = self.live_flaws(&artefact.table, &request, &index).await
                 {
                     lock(&self.control.state).flaws.entry(key.clone()).or_default().extend(live);
                 }
                 let live = lock(&self.control.state).flaws.get(&key).cloned();
-                if own.is_empty() || !own.is_subset(&live.unwrap_or_default()) {
+                if copy_flaws.is_empty() || !copy_flaws.is_subset(&live.unwrap_or_default()) {
                     artefact.indexes.push(index);
                     continue;
                 }
@@ -95,7 +98,7 @@ impl Driver {
         }
     }
 
-    /// How the entries of the live index are wrong, of which `copy` is a copy.
+    /// Scans the live index from which `copy` was restored, and returns how its entries are wrong.
     async fn live_flaws(
         &self,
         table: &str,
@@ -104,7 +107,7 @@ impl Driver {
     ) -> Result<BTreeSet<IndexFlaw>, AdminError> {
         let items = self.scan(table, None, true).await?;
         let (entries, settled) = self.scan_index(table, &copy.name, copy.global).await?;
-        // The copy's definition may be its own defect.
+        // Use the definition from CreateTable, because the copy's definition may be wrong.
         let live = as_requested(request, &copy.name, copy.global, entries);
         Ok(flaws(&IndexContents { settled, ..live }, request, &items))
     }
@@ -160,8 +163,8 @@ impl Descriptions<'_> {
         live == restored
     }
 
-    /// Gives a copy's index the requested definition where the live table is described as wrongly, so that its entries
-    /// can be judged. Returns those members of the description.
+    /// If the description of the live table has the same mistake as that of the copy, gives the copy's index the
+    /// definition from CreateTable, so that its entries can be judged. Returns the members that were wrong.
     fn correct(&self, index: &mut IndexContents) -> Vec<&'static str> {
         let mut members = Vec::new();
         let [requested, live, restored] = [self.request, self.live, self.restored].map(attribute_types);
@@ -183,7 +186,8 @@ impl Descriptions<'_> {
     }
 }
 
-/// Settled entries of a live index, with the definition that the table's `request` has given it.
+/// The entries of a live index, marked as settled (no longer changing), with the definition from the CreateTable
+/// `request`.
 pub(super) fn as_requested(request: &Value, name: &str, global: bool, entries: Vec<Box<RawValue>>) -> IndexContents {
     let mut fields = INDEX_FIELDS.iter();
     let requested = fields.find_map(|(field, _)| index_named(request, field, name));
@@ -225,7 +229,7 @@ pub(super) fn entries_cause(path: &str) -> Cause {
     Cause::new(path, Rule::IndexEntries.name())
 }
 
-/// The violation of DescribeTable, which the copies only repeat.
+/// The violation that DescribeTable describes the live table wrongly, which its copies only repeat.
 fn wrongly_described(member: &str) -> AdminError {
     AdminError::Violation(
         Cause::new("DescribeTable", format!("wrong {member}")).of_source(),

@@ -32,7 +32,8 @@ pub(super) enum AdminError {
     Skipped(String),
 }
 
-/// What identifies a violation in users' expectations. Unlike its message, it has no details.
+/// Identifies a violation in the file of `--expectations`, such as `on-demand-backup: gone`. Unlike the violation's
+/// message, it has no details.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Cause {
     path: String,
@@ -45,7 +46,7 @@ impl Cause {
         Self { path: path.into(), kind: kind.into(), counts_once: false }
     }
 
-    /// This cause, for a defect of a source. It counts once, however many copies repeat it.
+    /// Marks this as a defect of a source table. It counts once, however many restored tables repeat it.
     pub fn of_source(self) -> Self {
         Self { counts_once: true, ..self }
     }
@@ -81,7 +82,7 @@ impl AdminError {
         matches!(self, Self::Violation(cause, _) if cause.counts_once)
     }
 
-    /// Assigns a violation to a path, for the steps that several paths share.
+    /// Assigns a violation to a recovery path. The steps that several recovery paths share do not know theirs.
     pub fn on_path(mut self, path: &str) -> Self {
         if let Self::Violation(cause, _) | Self::CorruptExport(cause, _) = &mut self {
             path.clone_into(&mut cause.path);

@@ -82,7 +82,7 @@ impl AdminClient<'_> {
         result.map_err(|error| error.on_path(&admin.export_path()))
     }
 
-    /// The path of the last export that this client requested.
+    /// The recovery path of this client's last export, such as `export as ION`.
     pub(super) fn export_path(&self) -> String {
         let kind = match self.is_incremental.load(Ordering::Relaxed) {
             true => "incremental-export",

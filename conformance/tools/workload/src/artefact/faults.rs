@@ -1,4 +1,4 @@
-//! The faults that strike backups, restores and exports: calls that are sent twice, and restarts.
+//! Injects faults into backups, restores and exports: it sends some of their requests twice, and restarts the target.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -16,7 +16,7 @@ use crate::faults::restart::{Restart, restart_and_watch};
 
 #[derive(Default)]
 pub(super) struct Faults {
-    /// Set if recovery calls are sent twice.
+    /// The seed that chooses which backup, restore and export calls are sent twice. `None` if none are.
     pub seed: Option<u64>,
     call_count: AtomicU64,
     /// How many restarts have begun.
@@ -24,12 +24,13 @@ pub(super) struct Faults {
 }
 
 impl Driver {
-    /// Restarts the target at each of these times. `option` has asked for that.
+    /// Restarts the target at each of these times. `option` names what asked for the restarts, for error messages.
     pub(crate) async fn restart_at(&self, times_us: &[i64], restart: &Restart, option: &str) {
         let (time, _task) = (&self.caller.time, self.caller.time.register_task());
         for at_us in times_us {
             time.sleep_until(*at_us).await;
-            // A table whose new CreateTable is lost would leave the rest of the load without one.
+            // Do not restart while a table is being re-created: a lost CreateTable would leave the load without that
+            // table.
             let mut guards = Vec::new();
             for table in &self.tables {
                 guards.push(table.lock.read().await);
@@ -46,7 +47,7 @@ impl Driver {
                     self.record_failure(Err(AdminError::Violation(cause, what)));
                     return time.stop();
                 }
-                // Whoever has started the service reports its outage.
+                // The code that started the service reports the outage.
                 Err(_) if restart.has_met_outage() => return time.stop(),
                 Err(outcome) => {
                     let why = format!("{option} failed: {outcome}");
@@ -86,7 +87,7 @@ impl AdminClient<'_> {
             Some(Repetition::Concurrent) => ("sent-twice", tokio::join!(send(self.client), send(POLLING_CLIENT))),
         };
         self.caller.recorder.fault(kind, Some(copy.0), Some(format!("a copy of call {}", first.0)));
-        // A rejection may only say that the other call has come first.
+        // Prefer a success, then a temporary failure. A rejection may only mean that the other call came first.
         std::cmp::min_by_key(first, copy, |(_, answer)| match answer {
             Some(it) if it.is_ok() => 0,
             Some(it) if !it.is_server_error() && !it.is_throttle() => 2,

@@ -1,4 +1,5 @@
-//! After the load: a final scan of each table, and exports of a period whose writes are certain.
+//! The checks after the load: a final scan of each table, and exports whose times are so far from any write that their
+//! items are known exactly.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -91,7 +92,7 @@ impl AdminClient<'_> {
         Ok(())
     }
 
-    /// Sends more calls while the table is empty, since its artefacts would prove nothing.
+    /// Sends more calls while the table is empty, since an empty backup, restore or export proves nothing.
     pub(super) async fn fill(&self, table: &str) -> Result<(), AdminError> {
         let scan = json!({ "TableName": table, "Limit": 1, "ConsistentRead": true });
         for _ in 0..FILL_ROUNDS_MAX {

@@ -1,5 +1,5 @@
-//! After a restart, compares the indexes of a live table with its items. A service that stores them apart may have lost
-//! one write of two.
+//! After a restart, compares the indexes of a *live table* (one that the clients write to) with its items. A service
+//! that writes an item and its index entry separately may have lost one of the two.
 
 use lookback_checker::trace::{IndexFlaw, TracedIndex};
 use serde_json::Value;

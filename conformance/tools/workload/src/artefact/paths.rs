@@ -1,10 +1,13 @@
-//! After the load: an artefact on every path by which items come back, whatever the seed has drawn.
+//! After the load, tries every *recovery path* (export, point-in-time restore, on-demand backup, SYSTEM backup),
+//! because the random operations of the load may have missed some. Each should yield an *artefact*: the items that were
+//! read back.
 //!
-//! On a movable clock the run takes every path, long after the last write. On a real clock it takes only those that the
-//! load has missed, and waits up to `--max-wait` for each. A recovery window whose start follows a moved clock never
-//! opens, which is a violation. The run then names no time: it exports the present, and restores the latest time once.
+//! On a movable clock, the run tries every recovery path, long after the last write. On a real clock, it tries only
+//! those that the load has missed, and waits up to `--max-wait` for each. If the earliest restorable time follows a
+//! movable clock, the recovery window never opens, which is a violation. The run then exports the present, and restores
+//! the latest restorable time once, instead of naming times.
 //!
-//! The run can pass without a path in these cases:
+//! The run can pass without judging a recovery path in these cases:
 //!
 //! - The service does not offer it: `--lacks pitr`, or UnknownOperationException for one of the path's own operations.
 //! - The contract promises nothing about it: a contract file without `export`.
@@ -41,8 +44,8 @@ impl Path {
 
 const RESTORES: &[Kind] = &[Kind::RestoreToSecond, Kind::RestoreToMillisecond, Kind::RestoreToLatest];
 
-/// Each path with its name, its kinds of artefacts, and the operations of a profile that lead to it. The last one
-/// deletes the table.
+/// Each recovery path with its name, its kinds of artefacts, and the operations of a workload profile that use it. The
+/// SYSTEM backup comes last, because it deletes the table.
 const PATHS: [(Path, &str, &[&str], &[Kind]); 4] = [
     (Path::Export, "export", &["export", "export-at"], RESTORES),
     (Path::PointInTime, "restore to a point in time", &["point-in-time-restore"], RESTORES),
@@ -51,8 +54,8 @@ const PATHS: [(Path, &str, &[&str], &[Kind]); 4] = [
 ];
 
 impl Driver {
-    /// Takes every path, or those that the profile `listed` leads to, and names each that has no artefact with an item.
-    /// Each gets `wait_us`.
+    /// Tries every recovery path, or only those that the profile `listed` uses, and reports each that has returned no
+    /// item. Each may take `wait_us`.
     pub(crate) async fn take_every_path(&self, listed: Option<&Profile>, wait_us: i64) {
         let (time, _task) = (&self.caller.time, self.caller.time.register_task());
         let Some(table) = self.traffic.names().first() else {
@@ -74,7 +77,7 @@ impl Driver {
                 skip(", because the profile asks for none", "--profile");
                 continue;
             }
-            // Where waiting is free, every path gets an artefact that is far from any write, and so is judged exactly.
+            // Where waiting is free, repeat each recovery path far from any write, so that it is judged exactly.
             let is_repeated = time.is_movable() && listed.is_none();
             if has_items() == Some(true) {
                 cover(Coverage::Judged);
@@ -106,7 +109,8 @@ impl Driver {
         }
     }
 
-    /// What an error says about a path, if it is a lack, a finding, or about a promise that the contract does not make.
+    /// Whether a recovery path that ended with `error` counts as judged, not offered, left out or missing. `None`
+    /// unless the error is a violation (even one that the contract does not cover) or an unsupported feature.
     fn coverage_by(&self, path: Path, kinds: &[&str], error: &AdminError) -> Option<Coverage> {
         let (subject, declared) = (path.subject(), Vec::from_iter(self.options.lacks.names()));
         Some(match error {
@@ -119,7 +123,7 @@ impl Driver {
             }
             AdminError::Unsupported(name) => {
                 let lacks = lock(&self.notes).lacks.clone();
-                // The error of an export may be about its second format.
+                // An export's error may concern only its second format, Ion, so consider every rejected feature.
                 let refused = lacks.iter().filter(|it| !declared.contains(&it.as_str()));
                 let is_refused = refused.map(|it| subject.without(it.into())).any(|it| !it.is_missing());
                 match declared.contains(&name.as_str()) || declared.contains(&subject.feature) {
@@ -134,7 +138,7 @@ impl Driver {
 }
 
 impl AdminClient<'_> {
-    /// Takes one path on the first table.
+    /// Runs one recovery path on the first table.
     async fn take(&self, path: Path, table: &str) -> Result<(), AdminError> {
         let time = &self.caller.time;
         if path != Path::Backup {
@@ -147,7 +151,7 @@ impl AdminClient<'_> {
         let operation = |kind, draw| AdminOperation { table: 0, kind, draw };
         match path {
             Path::Export if time.is_movable() => self.write_and_export_period(table).await,
-            // These draws choose the present for an export, and a recent time for a restore.
+            // As the operation's random number, 0 makes an export take the present, and 1 a restore a recent time.
             Path::Export => self.export(operation(Kind::RestoreToLatest, 0), table).await,
             Path::PointInTime if !self.can_window_open(table).await? => self.restore_to_present(table).await,
             Path::PointInTime => {

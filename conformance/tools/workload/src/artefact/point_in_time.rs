@@ -25,8 +25,8 @@ struct Window {
 /// The maximum age of a restore time that counts as recent.
 const RECENT_US: i64 = 15 * SECOND_US;
 
-/// How long a window of a single instant is watched, and how far it must have moved then. Its times may be whole
-/// seconds.
+/// A window of a single instant is watched for `WATCH_TIME`. If its start has then moved by `DRIFT_US_MIN`, it follows
+/// the clock. The difference allows for times that are rounded to seconds.
 const WATCH_TIME: Duration = Duration::from_secs(5);
 const DRIFT_US_MIN: i64 = 3 * SECOND_US;
 
@@ -99,8 +99,8 @@ impl AdminClient<'_> {
         restore_to_point_in_time(&admin, table, None).await
     }
 
-    /// Whether the table's window is open or may yet open. A single instant that follows the clock never does, which is
-    /// recorded as a violation. No time can then be named.
+    /// Whether the table's window is *open* (longer than one instant) or may yet open. A window whose start follows the
+    /// clock never opens, which is recorded as a violation. No restore or export can then name a time.
     ///
     /// On a real clock nothing waits for a window to open, so it is not watched.
     pub(super) async fn can_window_open(&self, table: &str) -> Result<bool, AdminError> {

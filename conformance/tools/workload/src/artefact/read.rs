@@ -1,4 +1,4 @@
-//! Reads the items and indexes of a restored table into an [`Artefact`].
+//! Reads the items and indexes of a restored table into an [`Artefact`], its entry in the history.
 //!
 //! A global index is read up to nine times, until two reads agree. If they never do and it differs from its table, the
 //! outcome is unknown. A Scan may take one page for each key of the largest table, and 200 more.

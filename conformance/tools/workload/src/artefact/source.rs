@@ -51,12 +51,12 @@ impl SourceTable {
         RecoveryWindowResetGuard(self)
     }
 
-    /// The mark for [`Self::require_no_reset_since`].
+    /// The number of finished resets, to pass to [`Self::require_no_reset_since`] later.
     pub fn resets_ended(&self) -> u64 {
         self.resets_ended.load(Ordering::SeqCst)
     }
 
-    /// Fails with [`AdminError::Skipped`] if the run has discarded the window since the mark.
+    /// Fails with [`AdminError::Skipped`] if the run has reset the window since `resets_ended` was read.
     pub fn require_no_reset_since(&self, resets_ended: u64) -> Result<(), AdminError> {
         match self.resets_begun.load(Ordering::SeqCst) > resets_ended {
             true => {

@@ -43,7 +43,7 @@ pub(crate) async fn create_within(
     while !caller.time.is_stopped() {
         let answer = caller.call_unrecorded("DescribeTable", &body).await?;
         if answer.at("/Table/TableStatus").and_then(Value::as_str) == Some("ACTIVE") {
-            // The checker needs the description too, so that it does not blame a copy for repeating it.
+            // The checker needs the description too, so that it does not blame a restore for repeating its mistakes.
             caller.call_with(client, "DescribeTable", &body).await;
             return Ok(Ok(answer.at("/Table").cloned().unwrap_or_default()));
         }

@@ -1,4 +1,7 @@
 //! Polls the target until a table or backup reaches a state.
+//!
+//! On a *movable* clock, which the run can advance, a wait passes in virtual time first. It may then continue in real
+//! time, because advancing the clock does not speed up the target's threads.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -33,10 +36,11 @@ impl Driver {
     }
 
     /// Keeps the clock from jumping past the minute in which a new backup or export has to read its items, until
-    /// `has_ended`. A thread of the target may read them seconds after the request, when the load would be minutes
-    /// ahead.
+    /// `has_ended`. A thread of the target may read the items some real seconds after the request. Without this limit,
+    /// the clock and the writes would be minutes ahead by then.
     ///
-    /// If jobs outlast their real time more often than not, their status follows the clock, and they get none.
+    /// If most jobs do not end within this real time, their status depends on the clock, and later jobs get no such
+    /// wait.
     pub(super) async fn give_time_to_read(
         &self,
         operation: &str,
@@ -85,19 +89,19 @@ impl Driver {
         })
     }
 
-    /// Like [`Self::visibility_wait`]. Once a SYSTEM backup has stayed missing, the verdict stands, and a further one
-    /// gets no real time on a movable clock.
+    /// Like [`Self::visibility_wait`]. Once one SYSTEM backup has stayed missing, the violation is established, so on a
+    /// movable clock the run spends no real time waiting for another.
     pub(super) fn system_backup_wait(&self) -> Wait {
         let missing = AdminError::NoSystemBackup.to_string();
-        let is_settled = lock(&self.notes).contradictions.contains_key(&missing);
-        match is_settled && self.caller.time.is_movable() {
+        let is_already_violated = lock(&self.notes).contradictions.contains_key(&missing);
+        match is_already_violated && self.caller.time.is_movable() {
             true => self.paced(Wait::new(Duration::ZERO).with_virtual_limit(VISIBILITY_MOVABLE.0)),
             false => self.visibility_wait(),
         }
     }
 
-    /// A wait that lasts until the deadline. On a movable clock it then continues in real time: briefly, if that has
-    /// been in vain for this operation before.
+    /// A wait that lasts until the deadline. On a movable clock it then continues in real time, but only briefly if an
+    /// earlier poll of this operation has timed out.
     fn wait_for_deadline(&self, operation: &str) -> Wait {
         let left_us = self.deadline_us.load(Ordering::Relaxed) - self.caller.time.now_us();
         let left = Duration::from_micros(left_us.try_into().unwrap_or(0));

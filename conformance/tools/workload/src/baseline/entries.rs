@@ -1,4 +1,5 @@
-//! What has become of the suspects, as the entries of a comparison.
+//! Turns the comparison of a changed build with its baseline into the entries of a report: one for each *suspect* (a
+//! possible regression), for each defect that the change has fixed, and for whatever could not be compared.
 
 use std::cmp::Reverse;
 
@@ -70,8 +71,8 @@ impl Suspects {
         }
     }
 
-    /// What the first run of the change was asked for and has judged. What only the baseline has judged is a suspect
-    /// instead.
+    /// The input of the exit status: which subjects the first run of the change has judged. A subject that only the
+    /// baseline has judged is left out, because it is a suspect instead.
     pub fn evidence(&self) -> Evidence {
         let ([baseline, change], mut evidence) = (&self.first, Evidence::default());
         evidence.add_judged(LIVE_TABLE, !change.features.is_empty());
@@ -83,7 +84,7 @@ impl Suspects {
         evidence
     }
 
-    /// The incidents of the change, each with its excuse unless it is worse than the baseline.
+    /// The incidents of the change, such as crashes. Each is excused unless the change is worse than the baseline.
     pub fn incidents(&self, of_change: Incidents, of_baseline: &Incidents) -> Incidents {
         after_trial(of_change.beside(of_baseline), |incident| {
             let subject = Subject::Cause(incident.cause());
@@ -97,20 +98,20 @@ impl Suspects {
         baseline.intersection(&change).cloned().collect()
     }
 
-    /// `None` for a suspect that is not worth a line.
+    /// The verdict on a suspect. `None` if the suspect is not worth reporting.
     fn standing(&self, subject: &Subject) -> Option<BaselineStanding> {
         let standing = self.trial.standing(subject).unwrap_or(BaselineStanding::Undecided);
         match (subject, standing) {
             (Subject::Cause(_), _) => Some(standing),
-            // What is missing or incomplete beside a sure defect is as a rule its consequence.
+            // Beside a confirmed regression, missing items and incomplete checks are usually its consequence.
             _ if self.trial.has_confirmed_regression() => None,
-            // A run takes each path by chance.
+            // Whether a run uses a recovery path depends on chance.
             (Subject::Path(_), BaselineStanding::Unsteady) => None,
             _ => Some(standing),
         }
     }
 
-    /// The causes of the baseline's first run that the change has reached, and has never shown.
+    /// The defects of the baseline's first run that the change had the occasion to show, and has never shown.
     fn repairs(&self) -> impl Iterator<Item = Entry> {
         let [baseline, change] = &self.first;
         let defects = baseline.defects.iter();

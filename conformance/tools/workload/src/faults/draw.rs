@@ -8,8 +8,6 @@ use lookback_faults::Fault;
 use lookback_protocol::time::MINUTE_US;
 use oorandom::Rand64;
 
-// Deprecated names of earlier releases, kept at their old path. `Delivery` and `choose_delivery` replace them.
-
 /// The number of calls in a phase.
 const PHASE_CALLS: u64 = 150;
 /// The longest delay, in milliseconds.
@@ -62,7 +60,7 @@ pub(crate) enum Repetition {
     Concurrent,
 }
 
-/// Chooses whether the recovery call with this number is sent twice. One in three is.
+/// Chooses whether the backup, restore or export call with this number is sent twice. One in three is.
 pub(crate) fn choose_repetition(seed: u64, number: u64) -> Option<Repetition> {
     match seeded_rng(!seed, number).rand_range(0..6) {
         0 => Some(Repetition::Retried),
@@ -76,13 +74,13 @@ pub(crate) fn choose_repetition(seed: u64, number: u64) -> Option<Repetition> {
 /// The last of several ends the load, because further writes would repair what it has damaged.
 pub(crate) fn choose_restart_times_us(seed: u64, load_us: i64) -> Vec<i64> {
     let (count, mut rng) = ((load_us / MINUTE_US).clamp(1, 3), seeded_rng(!seed, u64::MAX));
-    let drawn_count = (count - 1).max(1);
-    let drawn = (0..drawn_count).map(|number| {
+    let random_count = (count - 1).max(1);
+    let random_times_us = (0..random_count).map(|number| {
         // The first fifth of the load fills the tables.
-        let share = 0.2 + 0.7 * (number as f64 + rng.rand_float()) / drawn_count as f64;
+        let share = 0.2 + 0.7 * (number as f64 + rng.rand_float()) / random_count as f64;
         (load_us as f64 * share) as i64
     });
-    drawn.chain((count > 1).then_some(load_us - LAST_RESTART_LEAD_US)).collect()
+    random_times_us.chain((count > 1).then_some(load_us - LAST_RESTART_LEAD_US)).collect()
 }
 
 fn seeded_rng(seed: u64, stream: u64) -> Rand64 {

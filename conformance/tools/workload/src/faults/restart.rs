@@ -14,9 +14,9 @@ use tokio::process::Command;
 
 use crate::caller::Caller;
 
-/// How long the command may always take.
+/// The time limit of the restart command, unless a longer one is set.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(60);
-/// How long after its end the target may go away, if the command works in the background.
+/// How long after the command's end the target may still be up, in case the command works in the background.
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A command that kills the target and starts it again.
@@ -24,7 +24,7 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 pub struct Restart {
     command: String,
     timeout: Duration,
-    /// If set, it is restarted directly, and `command` only describes that.
+    /// If set, this process is restarted directly, and `command` is only a description.
     instance: Option<Arc<Instance>>,
 }
 
@@ -85,7 +85,7 @@ impl Restart {
         let mut group = ProcessGroup::new(child.id(), GroupSignal::Terminate);
         let ended = tokio::time::timeout(self.timeout, child.wait()).await;
         if ended.is_ok() {
-            // What it leaves running is the user's service.
+            // Whatever the command leaves running is the user's service, and must not be killed.
             group.release();
         }
         match ended {

@@ -1,6 +1,8 @@
 //! Identifies violations by their *causes*, and sets aside those that `--expectations` lists.
 //!
-//! A cause is `PATH: KIND`. Users keep these texts in files, so they are never taken from a message.
+//! A cause is a text of the form `PATH: KIND`. `PATH` is a recovery path, or another part of the service such as the
+//! *live table* that clients write to. Users keep causes in files, so a cause is never derived from a message, whose
+//! wording may change.
 //!
 //! These are examples of causes:
 //!
@@ -11,15 +13,15 @@
 //! - A path fails: `system-backup: not listed`, `on-demand-backup: cannot be restored`, `export as ION: no data file`,
 //!   `recovery window: never opens`.
 //! - A feature is missing: `ion: not offered`.
-//! - Copies repeat a defect of the live table: `control plane: TABLE-001`, `DescribeTable: wrong AttributeDefinitions`,
-//!   `live table: index-entries`.
+//! - Restores repeat a defect of the live table: `control plane: TABLE-001`,
+//!   `DescribeTable: wrong AttributeDefinitions`, `live table: index-entries`.
 //!
 //! Expectations do not excuse what was not judged. A lost table, a crash or work that never ends always fails the run.
 //! If `live table: item-order` is expected, the outcome is unknown, because the copies of an item cannot be judged
 //! while its ordinary reads contradict its writes.
 //!
-//! Since one violation can hide another from the checker, the history is judged again without the paths that are wrong.
-//! These still stay hidden:
+//! One violation can hide another from the checker, so the history is judged again without the recovery paths that are
+//! wrong. These still stay hidden:
 //!
 //! - a second defect with the same path and kind, however many items it affects;
 //! - a broken rule across items, such as a torn snapshot, on a path that has wrong items;
@@ -48,7 +50,7 @@ use super::{Harm, Report, checker_options};
 pub(crate) const LIVE_TABLE: &str = "live table";
 pub(crate) const CONTROL_PLANE: &str = "control plane";
 pub(crate) const RECOVERY_WINDOW: &str = "recovery window";
-/// The kind of missing, extra and changed items. Which of them one defect produces is chance.
+/// One kind for missing, extra and changed items, because chance decides which of them a defect produces.
 pub(crate) const WRONG_ITEMS: &str = "wrong items";
 /// The clause against an item that comes back twice, which [`Differences`] does not count.
 const DUPLICATE_CLAUSE: &str = "ITEM-021";
@@ -73,12 +75,12 @@ pub(super) struct Compared {
     pub has_expectations: bool,
 }
 
-/// The path of an export, such as `export-at as ION`.
+/// The recovery path of an export, such as `export-at as ION`.
 pub(crate) fn export_path(kind: &str, format: &str) -> String {
     format!("{kind} as {format}")
 }
 
-/// The path of each artefact, and its wrong items, by its id.
+/// The recovery path and the wrong items of each artefact (a backup, restore or export that was read), by its id.
 pub(super) struct Paths(pub BTreeMap<u64, (String, Differences)>);
 
 impl Paths {
@@ -99,7 +101,7 @@ impl Paths {
         Vec::from_iter(wrong.map(|(path, _)| format!("{path}: {WRONG_ITEMS}")))
     }
 
-    /// The paths of the artefacts in a witness.
+    /// The recovery paths in a violation's witness, which is the set of recorded facts that contradict each other.
     pub fn in_witness(&self, violation: &Violation) -> BTreeSet<&str> {
         let artefacts = artefact_ids(violation).filter_map(|id| self.0.get(&id));
         artefacts.map(|(path, _)| path.as_str()).collect()
@@ -117,8 +119,8 @@ impl Paths {
         let is_duplicate = violation.clauses == [DUPLICATE_CLAUSE];
         let is_wrong_data = Harm::of(violation) == Harm::WrongData;
         if is_hidden_by_wrong_items(violation) {
-            // A path that returns wrong items also breaks the rules across items and artefacts, but which of them is
-            // chance.
+            // A recovery path that returns wrong items also breaks rules across items and artefacts, but chance decides
+            // which rules. So use the stable cause, the wrong items.
             for ids in [artefact_ids(violation).collect(), self.ids_on(&paths)] {
                 let causes = Vec::from_iter(ids.into_iter().flat_map(|id| self.causes_of_items(id)));
                 if !causes.is_empty() {
@@ -143,14 +145,14 @@ impl Paths {
     }
 }
 
-/// Whether the violation has the cause of wrong items if its path has any.
+/// Whether the violation gets the cause `wrong items` if its recovery path also has wrong items.
 pub(super) fn is_hidden_by_wrong_items(violation: &Violation) -> bool {
     Harm::of(violation) == Harm::WrongData
         && violation.clauses != [DUPLICATE_CLAUSE]
         && violation.rule != Rule::IndexEntries
 }
 
-/// If the violation is a wrong description of a live table, the clauses that its copies break by repeating it.
+/// If the violation is a wrong description of a live table, the clauses that restores break by repeating it.
 fn clauses_of_copies(violation: &Violation) -> Option<&[String]> {
     let (first, others) = violation.clauses.split_first()?;
     (first == SOURCE_CLAUSE).then_some(others)
@@ -165,7 +167,8 @@ fn artefact_ids(violation: &Violation) -> impl Iterator<Item = u64> {
 
 impl Report {
     /// Adds the violations that others have hidden. The checker reports only the first of some kinds, and orders
-    /// transactions only if it has found nothing else. So the history is judged again without the paths that are wrong.
+    /// transactions only if it has found nothing else. So the history is judged again without the artefacts of the
+    /// wrong recovery paths.
     pub fn judge_remaining_paths(&mut self, search_steps_max: u64) {
         let paths = Paths::of(self);
         let mut history = self.recorded.history.clone();
@@ -173,7 +176,7 @@ impl Report {
             let found = &self.verdict.violations;
             let wrong = paths.ids_on(&found.iter().flat_map(|it| paths.in_witness(it)).collect());
             let length = history.entries.len();
-            // A restore in place explains the reads after it.
+            // Keep a restore that overwrites its source table, because it explains the reads after it.
             let is_in_place = |kind: &str| self.contract.promise(kind).is_some_and(|it| it.in_place);
             history.entries.retain(|entry| match entry {
                 Entry::Artefact(it) => !wrong.contains(&it.id) || is_in_place(&it.kind),
@@ -186,7 +189,7 @@ impl Report {
             let mut rest = judge(&history, &self.contract, &checker_options(search_steps_max));
             rest.violations.retain(|it| paths.causes(it).iter().any(|it| !causes.contains(it)));
             self.verdict.violations.append(&mut rest.violations);
-            // Its other unknowns are those of the first verdict, or about the artefacts that were taken out.
+            // Any other unknown repeats one of the first verdict, or concerns an artefact that was taken out.
             rest.unknowns.retain(|it| it.rule == Rule::TransactionInstant && !self.verdict.unknowns.contains(it));
             self.verdict.unknowns.append(&mut rest.unknowns);
         }
@@ -216,7 +219,7 @@ impl Report {
         self.recorded.notes.lacks.iter().map(|it| not_offered(it))
     }
 
-    /// The causes that expectations can list. A lost table has none, because the run takes no path after it.
+    /// The causes that expectations can list. A lost table has none, because the run then skips its final recoveries.
     pub fn causes(&self) -> BTreeSet<String> {
         let violated = self.violated_causes().into_keys();
         violated.chain(self.missing_feature_causes()).collect()
@@ -284,7 +287,8 @@ impl Report {
         }
     }
 
-    /// A path that is missing for want of an operation is no news if the expectations list every such operation.
+    /// Excuses the recovery paths that were not judged, if the expectations list every missing operation and all checks
+    /// were completed.
     fn accept_known_gaps(&mut self) {
         let notes = &mut self.recorded.notes;
         if self.compared.withdrawn.is_empty() && notes.oddities.is_empty() {

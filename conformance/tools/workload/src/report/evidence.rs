@@ -1,4 +1,5 @@
-//! What a run was asked for, has judged and has found, from which its exit status follows.
+//! Converts a report into the [`Evidence`] from which the exit status follows: what the run was asked to test, what it
+//! has judged, and what it has found.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +7,7 @@ use lookback_gate::evidence::{Coverage, Evidence, LACKS, RESTARTS};
 
 use super::{LIVE_TABLE, Report};
 
-/// Whether the service has refused every path, or the user has declared it missing.
+/// Whether the service has rejected every recovery path as unsupported, or the user has declared it missing.
 pub(crate) fn offers_no_recovery(coverage: &BTreeMap<&'static str, Coverage>) -> bool {
     let paths = coverage.iter().filter(|it| *it.0 != RESTARTS);
     let mut paths = paths.map(|it| it.1).peekable();
@@ -25,11 +26,12 @@ impl Report {
         evidence
     }
 
-    /// The coverage of `--faults`. The seed draws calm phases too, and a short run may have no other.
+    /// Whether `--faults` has injected any fault other than a restart. Some phases of a run have no faults, and a short
+    /// run may consist only of those.
     pub fn coverage_of_faults(&self) -> Coverage {
         let mut kinds = self.stats.faults.keys();
-        let of_restarts = ["restart-begun", "restarted", "restore-interrupted", "restart-failed", "unreachable"];
-        match kinds.any(|it| !of_restarts.contains(&it.as_str())) {
+        let restart_kinds = ["restart-begun", "restarted", "restore-interrupted", "restart-failed", "unreachable"];
+        match kinds.any(|it| !restart_kinds.contains(&it.as_str())) {
             true => Coverage::Judged,
             false => Coverage::left_out("--seconds"),
         }

@@ -61,7 +61,7 @@ impl Report {
     pub fn failure_reports(&self) -> Vec<FailureReport> {
         let mut failure_reports = self.teller().failure_reports();
         let mut noticed = self.failures_outside_history().into_iter();
-        // These have only a title, so all but the worst come after the failure reports with calls.
+        // Failures outside the history have only a title, so all but the worst go after the reports that show calls.
         if self.worst_outside_history().is_some()
             && let Some(worst) = noticed.next()
         {
@@ -93,7 +93,7 @@ impl Report {
     }
 
     /// An outage or a lost table, or else the most frequent failure of a backup, restore, export or read, unless the
-    /// history shows wrong data. A failure is at least noticed.
+    /// history shows wrong data. Wrong data ranks higher, because a user at least notices a failure.
     pub(super) fn worst_outside_history(&self) -> Option<String> {
         if let Some(outage) = &self.outage {
             return Some(format!("The run ended early: {}", outage.kind));

@@ -13,7 +13,7 @@ use maud::{Html, html};
 use super::{Report, timeline};
 use crate::artefact::Notes;
 
-/// How many violations are drawn.
+/// How many violations are shown in detail, with a picture.
 const VIOLATIONS_MAX: usize = 10;
 /// How many inconclusive checks, and how many backups, restores and exports with wrong items, are listed.
 const LISTED_MAX: usize = 20;

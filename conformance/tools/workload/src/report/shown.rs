@@ -1,4 +1,8 @@
-//! What one run has shown of a build, in terms that a run of another build can be compared with.
+//! Summarises one soak run as [`Shown`], so that it can be compared with a run of another build.
+//!
+//! The summary lists the defects by *cause*, such as `on-demand-backup: wrong items`, and the recovery paths and
+//! features that worked. Both are needed: a run that lacks this defect proves nothing if it never restored a backup. A
+//! run *reaches* a defect if it used everything that the defect needs.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,7 +24,7 @@ use crate::artefact::Notes;
 pub(crate) const NAMED_TIME: &str = "a named time";
 pub(crate) const SYSTEM_BACKUP: &str = "system-backup";
 const POINT_IN_TIME: &str = "point-in-time-restore";
-/// The paths that every run tries. The name of each kind of export contains the last.
+/// The recovery paths that every run tries. The name of each kind of export contains `export`.
 pub(crate) const PATHS: [&str; 4] = ["on-demand-backup", SYSTEM_BACKUP, POINT_IN_TIME, "export"];
 /// The start of the ids of the clauses about SYSTEM backups.
 const SYSTEM_BACKUP_CLAUSES: &str = "SYSTEM-BACKUP-";
@@ -28,9 +32,9 @@ const SYSTEM_BACKUP_CLAUSES: &str = "SYSTEM-BACKUP-";
 /// One run of one build.
 #[derive(Clone, Debug, Default)]
 pub struct Shown {
-    /// By their causes.
+    /// The defects, by their causes.
     pub(crate) defects: BTreeMap<String, Defect>,
-    /// For each path on which items came back, the number of its artefacts.
+    /// For each recovery path that returned items, how many of its backups, restores or exports were judged.
     pub(crate) paths: BTreeMap<String, usize>,
     /// The operations and features of the calls that have succeeded.
     pub(crate) features: BTreeSet<String>,
@@ -38,11 +42,11 @@ pub struct Shown {
     pub(crate) unjudged: Vec<String>,
     /// Whether the build has shown that it does not offer a feature.
     pub(crate) lacks_a_feature: bool,
-    /// What the run has made of each path, and of its restart.
+    /// Whether each recovery path, and the restart of the target, was judged, and why not otherwise.
     pub(crate) coverage: BTreeMap<&'static str, Coverage>,
 }
 
-/// A cause, as one run has shown it.
+/// One defect, with an example from the run.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Defect {
     pub example: String,
@@ -54,9 +58,9 @@ pub(crate) struct Defect {
     pub incident: Option<IncidentKind>,
     /// Whether it is only that a feature is not offered.
     pub is_lack: bool,
-    /// The paths and features without which a run cannot show it.
+    /// The recovery paths and features without which a run cannot show the defect.
     pub needs: BTreeSet<String>,
-    /// The causes beside which a run cannot show it.
+    /// The causes that hide this defect if a run has them too.
     pub hidden_by: BTreeSet<String>,
 }
 
@@ -66,7 +70,8 @@ impl Shown {
         Self { unjudged: vec![reason], ..Self::default() }
     }
 
-    /// Its paths, where full exports of the present and of a named time count as one: a run takes either by chance.
+    /// The run's recovery paths. Full exports with and without a time count as one, because a run picks either at
+    /// random.
     pub(crate) fn routes(&self) -> BTreeSet<String> {
         let routes = self.paths.keys();
         routes.map(|it| it.replace("export-at", "export")).collect()
@@ -81,7 +86,7 @@ impl Shown {
             && !(defect.hidden_by.iter()).any(|it| self.defects.contains_key(it))
     }
 
-    /// Whether a path that the defect needs has neither brought back items nor failed, although the build offers it.
+    /// Whether a recovery path that the defect needs has neither returned items nor failed, although it is offered.
     pub(crate) fn has_no_verdict_on(&self, defect: &Defect) -> bool {
         let is_open = |need: &String| {
             let is_of_path = |path: &&&str| need.contains(**path);
@@ -91,7 +96,7 @@ impl Shown {
         !self.unjudged.is_empty() && !self.lacks_a_feature && defect.needs.iter().any(is_open)
     }
 
-    /// Of two examples of a cause, keeps the one that more builds reach, and else the first.
+    /// Of two examples of a cause, keeps the one that needs fewer features, and else the first.
     fn add(&mut self, cause: String, defect: Defect) {
         let known = self.defects.get(&cause);
         if known.is_none_or(|it| it.needs.len() > defect.needs.len()) {
@@ -108,7 +113,7 @@ fn features_of(call: &Call) -> BTreeSet<String> {
     features.map(str::to_owned).collect()
 }
 
-/// What a run must have reached to show the cause of a failure outside the history.
+/// The recovery path or feature that a run must use to show this cause of a failure outside the history.
 fn needed_by_failure(cause: &str) -> Option<&str> {
     let (path, _) = cause.split_once(": ")?;
     let is_of_artefacts = PATHS.iter().any(|it| path.contains(it));
@@ -127,7 +132,7 @@ struct Sources<'a> {
 }
 
 impl Sources<'_> {
-    /// The path of an artefact, and the features of its request.
+    /// The recovery path of an artefact (a backup, restore or export that was read), and the features of its request.
     fn needs_of_artefact(&self, id: u64) -> BTreeSet<String> {
         let call = self.calls_of_artefacts.get(&id);
         let features = call.and_then(|it| self.calls.get(it)).copied();
@@ -141,7 +146,7 @@ impl Sources<'_> {
         for fact in facts {
             match fact.source {
                 Source::Artefact(id) => needs.extend(self.needs_of_artefact(id)),
-                // Which reads and writes a witness has is chance.
+                // Skip reads and writes of items: chance decides which of them appear in the witness.
                 Source::Call(id) if fact.item.is_none() => {
                     needs.extend(self.calls.get(&id).map(|it| it.op.clone()));
                 }

@@ -10,7 +10,7 @@ pub(super) fn from_history(history: &History) -> Timeline {
     let mut timeline = Timeline::default();
     let mut called_us = BTreeMap::new();
     let mut clock_offset_us = None;
-    let (mut kinds, mut drawn_calls) = (Kinds::default(), BTreeSet::new());
+    let (mut kinds, mut plotted_calls) = (Kinds::default(), BTreeSet::new());
     for entry in &history.entries {
         match entry {
             Entry::Call(call) => {
@@ -33,7 +33,7 @@ pub(super) fn from_history(history: &History) -> Timeline {
                 clock_offset_us = Some(estimate.offset_us_min.midpoint(estimate.offset_us_max));
             }
             // The tables of one restored database share a bar.
-            Entry::Artefact(artefact) if artefact.call.is_none_or(|id| drawn_calls.insert(id)) => {
+            Entry::Artefact(artefact) if artefact.call.is_none_or(|id| plotted_calls.insert(id)) => {
                 // The bar of a backup, restore or export runs from the time that its data represents (`anchor_us`, on
                 // the target's clock) to the time of its request.
                 let requested_us = artefact.call.and_then(|id| called_us.get(&id)).copied();

@@ -1,5 +1,5 @@
-//! The end of an ordinary program: its tables are deleted, and their backups are followed through the next weeks or
-//! years.
+//! The end of an ordinary program. It deletes the tables, lets weeks or years pass, and checks their backups: a SYSTEM
+//! backup must last until its expiry and then disappear, and an on-demand backup must never expire.
 
 use std::collections::BTreeSet;
 
@@ -10,12 +10,12 @@ use lookback_machine::time::{DAY_S, HOUR_S};
 
 use crate::random_program::Generator;
 
-/// How long before a SYSTEM backup may expire it is looked for. The machine relies on one only while it will last for
-/// two more jobs.
+/// How long before its earliest possible expiry a SYSTEM backup is checked. The state machine relies on such a backup
+/// only while it will outlast two more jobs.
 const EXPIRY_MARGIN_S: i64 = 3 * HOUR_S;
-/// How many of the latest SYSTEM backups of a program are followed to their end, beside one earlier one.
+/// How many of a program's latest SYSTEM backups are checked around their expiry. One earlier backup is checked too.
 const FOLLOWED_LATEST_COUNT: usize = 2;
-/// A SYSTEM backup that has this long to live outlasts the usual waits of a round.
+/// A SYSTEM backup that has this long to live outlasts the usual waits around one event.
 const LASTING_S: i64 = 10 * DAY_S;
 /// How many on-demand backups are restored right after the deletion of the tables.
 const RESTORED_COUNT: usize = 3;
@@ -28,7 +28,7 @@ enum Visit {
 }
 
 impl Generator {
-    /// Deletes the table and its neighbours, and checks what they leave behind.
+    /// Deletes `table` and all other tables, and checks the backups and exports that they leave behind.
     pub(super) fn generate_aftermath(&mut self, table: Name) {
         let own_backups = self.backups_of(table);
         let backup_count = self.state().backups.len();
@@ -42,7 +42,7 @@ impl Generator {
         for table in self.rng.shuffled(tables) {
             self.end_life(table);
             if !self.has_lasting_system_backup() {
-                // With a short recovery period, it may not outlast the waits below.
+                // With a short recovery period, the SYSTEM backup may not outlast the waits below.
                 self.restore_backups(self.state().system_backups().pop());
             }
             if self.rng.chance(50) {
@@ -53,8 +53,8 @@ impl Generator {
 
         // Each job makes the age of a backup less certain, so some programs go straight to the last hours of their
         // SYSTEM backups.
-        let is_patient = self.rng.chance(35) && !self.state().has_real_clock();
-        if is_patient {
+        let waits_for_expiry_first = self.rng.chance(35) && !self.state().has_real_clock();
+        if waits_for_expiry_first {
             self.follow_system_backups();
         }
         let mut new_backups = self.state().existing_backups();
@@ -67,7 +67,7 @@ impl Generator {
         if self.state().has_real_clock() {
             return;
         }
-        if !is_patient {
+        if !waits_for_expiry_first {
             self.follow_system_backups();
         }
         self.outlast_table(table);
@@ -80,7 +80,7 @@ impl Generator {
         latest.and_then(|it| state.backup(it).remaining_life_s(state.now)) > Some(LASTING_S)
     }
 
-    /// Later exports, and the deletion of its table, must have left the files of an export alone.
+    /// Reads the files of one export again. Later exports and the deletion of its table must not have changed them.
     fn reread_an_export(&mut self) {
         let mut numbers: Vec<Number> = (0..self.state().exports.len()).collect();
         numbers.retain(|&number| self.state().is_export_still_described(number));
@@ -89,8 +89,8 @@ impl Generator {
         }
     }
 
-    /// Looks for some SYSTEM backups just before they may expire, and when they must be gone. One must not affect the
-    /// life of another.
+    /// Looks for some SYSTEM backups just before they may expire, and again when they must be gone. The expiry of one
+    /// backup must not affect another.
     pub(super) fn follow_system_backups(&mut self) {
         let mut backups: Vec<Number> = (0..self.state().backups.len()).collect();
         backups.retain(|&number| self.state().backup(number).is_system());
@@ -126,7 +126,8 @@ impl Generator {
         }
     }
 
-    /// On-demand backups never expire, whatever becomes of their table's name.
+    /// Waits for 40 to 400 days, and checks that an on-demand backup is still there, even if its table's name is
+    /// reused.
     fn outlast_table(&mut self, table: Name) {
         let Some(number) = self.rng.choose(&self.state().on_demand_backups()) else {
             return;
@@ -134,7 +135,7 @@ impl Generator {
         let days = self.rng.one_of(&[40, 100, 400]);
         self.apply(Wait(days * DAY_S));
         if self.rng.chance(50) {
-            // A service may tidy up only when something else happens.
+            // A service may delete old data only while it handles other requests.
             self.live_briefly(table, 1);
         }
         self.look_for_backup_in_every_way(number);

@@ -1,7 +1,13 @@
 //! Takes the *captures* of an ordinary program, recovers them, and lets time pass between them.
 //!
-//! A capture is one state of a table that every path can bring back: a saved time and a backup, with no write within a
-//! minute.
+//! A capture is a state of a table that every recovery path must return exactly:
+//!
+//! ```text
+//! write, wait 61 s, save the time and CreateBackup, wait 61 s, write
+//! ```
+//!
+//! The waits (`BAND_S`) are needed because a backup or an export may be up to a minute older or newer than its time.
+//! The saved time, an *instant*, is later used for point-in-time restores and exports.
 
 use lookback_machine::Feature;
 use lookback_machine::object::ImportFormat;
@@ -14,7 +20,7 @@ use crate::random_program::Generator;
 
 /// The longest of the usual gaps between two things that a program does.
 const GAP_S_MAX: i64 = 21 * DAY_S;
-/// No usual gap takes more than one part in so many of the time for which the latest capture can still be recovered.
+/// A usual gap is at most the time for which the latest capture stays recoverable, divided by this number.
 const GAPS_PER_LIFETIME: i64 = 5;
 
 #[derive(Clone, Copy)]
@@ -42,8 +48,8 @@ impl Generator {
             window.period_days * DAY_S - (state.now.s_max - latest.s_max)
         });
         let latest_backup = state.system_backups().pop();
-        let of_backup_s = latest_backup.and_then(|it| state.backup(it).remaining_life_s(state.now));
-        let lifetime_s = in_window_s.into_iter().chain(of_backup_s).min();
+        let backup_life_s = latest_backup.and_then(|it| state.backup(it).remaining_life_s(state.now));
+        let lifetime_s = in_window_s.into_iter().chain(backup_life_s).min();
         let seconds_max = lifetime_s.map_or(GAP_S_MAX, |it| it / GAPS_PER_LIFETIME);
         let seconds = self.any_duration_s(seconds_max);
         self.apply(Wait(seconds));
@@ -78,7 +84,7 @@ impl Generator {
         }
     }
 
-    /// Starts to recover a capture by every path that can still bring it back.
+    /// Starts to recover a capture by every recovery path that can still bring it back.
     pub(super) fn start_recoveries(&mut self, capture: Capture) {
         for job in self.recoveries_of(capture) {
             self.apply(job);
@@ -103,7 +109,8 @@ impl Generator {
         jobs
     }
 
-    /// Recovers a capture that no write has followed, as an application does that wants the present.
+    /// Recovers a capture that no write has followed. The restore and the export name no time, and so get the latest
+    /// state.
     pub(super) fn recover_latest(&mut self, capture: Capture) {
         let table = capture.table;
         let mut jobs = Vec::new();
@@ -128,12 +135,12 @@ impl Generator {
         self.apply(Await);
     }
 
-    /// A restore to a point in time, if the program takes that path.
+    /// A restore to a point in time, if the program uses that recovery path.
     pub(super) fn restore_of(&self, source: RestoreSource) -> Option<Operation> {
         self.has(Feature::PointInTime).then(|| Operation::restore(source))
     }
 
-    /// An export, if the program takes that path.
+    /// An export, if the program uses that recovery path.
     pub(super) fn export_of(&mut self, table: Name, scope: ExportScope) -> Option<Operation> {
         let is_possible = self.has(Feature::Exports) && self.state().window(table).is_some();
         is_possible.then(|| Operation::Export(self.any_export(table, scope)))
@@ -159,7 +166,7 @@ impl Generator {
         }
     }
 
-    /// Restores and exports one end of the window that the service reports.
+    /// Restores and exports the earliest or latest restorable time, as the service reports it.
     pub(super) fn recover_reported_end(&mut self, table: Name, end: WindowEnd) {
         let mut formats = Vec::new();
         if self.has(Feature::PointInTime) {
@@ -177,8 +184,8 @@ impl Generator {
         let restore = |number| Operation::restore(RestoreSource::Backup(number));
         let jobs: Vec<Operation> = numbers.into_iter().map(restore).collect();
         // An account may run only a few restores at once.
-        for few in jobs.chunks(3) {
-            self.run_jobs(few.to_vec());
+        for batch in jobs.chunks(3) {
+            self.run_jobs(batch.to_vec());
         }
     }
 

@@ -1,5 +1,9 @@
-//! The *events* of ordinary programs: whatever can lie between a write and its recovery. Each is one row of [`EVENTS`],
-//! and `lives` takes it through every path. None may change what a capture holds.
+//! The *events* of ordinary programs: things that may happen between a write and its recovery, such as adding an index,
+//! deleting another backup, or waiting for a month. No event may change the items that an earlier backup or saved time
+//! (a *capture*) returns.
+//!
+//! Each event is one row of [`EVENTS`], and the module `lives` combines it with every recovery path. A table's
+//! *neighbour* is another table of the same program.
 
 use lookback_case_format::case::step::OtherCaller;
 use lookback_findings::json::Json;
@@ -28,10 +32,10 @@ const LARGE_TRANSACTION_SIZE: usize = 30;
 
 #[derive(Clone, Copy)]
 pub(super) struct Event {
-    /// The feature without which it is left out.
+    /// The feature without which the event is skipped.
     pub needs: Option<Feature>,
     pub generator: AddOperations,
-    /// Whether DynamoDB is done with it in seconds. A restore, an export and a change of an index take minutes.
+    /// Whether DynamoDB finishes the event in seconds. A restore, an export and a change of an index take minutes.
     pub is_quick: bool,
 }
 
@@ -112,7 +116,7 @@ enum Place {
     Newest,
 }
 
-/// What a copy is made from.
+/// Whether a table is restored from the backup of a capture, or from its saved time.
 #[derive(Clone, Copy)]
 pub(super) enum Copied {
     Backup,
@@ -167,10 +171,10 @@ impl Generator {
         let mut names = self.global_index_names(table, is_present);
         let count = if names.is_empty() { 2 } else { 1 };
         names.extend(GLOBAL_INDEXES);
-        let (Some(&name), Some(facts)) = (names.first(), self.state().table(table)) else {
+        let (Some(&name), Some(table_state)) = (names.first(), self.state().table(table)) else {
             return;
         };
-        let definition = facts.definition().clone();
+        let definition = table_state.definition().clone();
         for _ in 0..count {
             let index = self.global_index(name, &definition);
             let defines_only_own_keys = false;
@@ -222,7 +226,7 @@ impl Generator {
         if field == "OnDemandThroughput" && self.is_provisioned(table) {
             self.change_billing_mode(table);
         }
-        // That feature shows that the service has UpdateTable at all. It may still reject this field.
+        // `CapacityChanges` shows that the service has UpdateTable at all. The service may still reject this field.
         if !self.has(Feature::CapacityChanges) {
             return;
         }
@@ -232,7 +236,7 @@ impl Generator {
         }
     }
 
-    /// The deletion is rejected, and must not have begun to clean up.
+    /// Tries to delete a protected table. The rejected request must not have removed any data.
     fn protect_and_try_to_delete(&mut self, table: Name) {
         if !self.is_protected(table) {
             self.apply(Configure(table, Setting::ToggleProtection));
@@ -287,7 +291,7 @@ impl Generator {
         }
     }
 
-    /// Takes every value through every path, and through both formats of an export.
+    /// Puts every everyday attribute value, so that the next capture holds them all, and exports them in both formats.
     fn put_every_value(&mut self, table: Name) {
         let mut puts = Vec::new();
         for mut item in everyday::every_value() {
@@ -343,10 +347,10 @@ impl Generator {
         backups
     }
 
-    /// Deletes one of at least three backups, and restores those next to it. A store may keep one as a difference from
-    /// another, or let them share what has not changed.
+    /// Deletes one of at least three backups, and restores the backups before and after it. A store may keep a backup
+    /// as a difference from another, or let backups share unchanged items.
     fn delete_backup_at(&mut self, table: Name, place: Place) {
-        // The two new ones are enough for the next recovery to find the backup before them, unless that is the oldest.
+        // Two new backups suffice: the recovery after this event restores the one before them, unless that is deleted.
         for _ in 0..2 {
             if self.rng.chance(80) {
                 self.write_any_kind(table);
@@ -369,12 +373,12 @@ impl Generator {
     pub(super) fn delete_backup_among(&mut self, backups: &[Number], position: usize) {
         if let Some(&number) = backups.get(position) {
             self.apply(DeleteBackup(number));
-            let around = backups.iter().skip(position.saturating_sub(1)).take(3);
-            self.restore_backups(around.copied().filter(|&other| other != number));
+            let adjacent = backups.iter().skip(position.saturating_sub(1)).take(3);
+            self.restore_backups(adjacent.copied().filter(|&other| other != number));
         }
     }
 
-    /// Describes and lists the latest backup of each type. A service may tidy up on such an occasion.
+    /// Describes and lists the latest backup of each type. A service may delete old data during such a call.
     pub(super) fn look_for_backups(&mut self) {
         self.apply(Await);
         let latest = [self.state().on_demand_backups().pop(), self.state().system_backups().pop()];

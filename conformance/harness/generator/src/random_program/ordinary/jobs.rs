@@ -1,5 +1,5 @@
-//! The events in which backups, restores and exports overlap with each other, with writes, or with a change of their
-//! table.
+//! The events of ordinary programs in which *jobs* (backups, restores and exports) overlap with each other, with
+//! writes, or with a change of their table. For example, a backup is taken while an index is being created.
 
 use lookback_machine::Feature;
 use lookback_machine::definition::GLOBAL_INDEXES;
@@ -70,7 +70,8 @@ impl Generator {
         self.recover_backup_during(table, Setting::ToggleStream(view));
     }
 
-    /// Its definition is not known, so no later event may build on such a backup, and it is deleted.
+    /// Takes a backup while a setting changes, and restores it. The backup may have the old or the new table
+    /// definition, so it is then deleted to keep later events from using it.
     fn recover_backup_during(&mut self, table: Name, setting: Setting) {
         let number = self.state().backups.len();
         if self.has(Feature::Backups) && self.try_apply(Wait(BAND_S)) && self.try_apply(BackUpDuring(table, setting)) {

@@ -1,15 +1,14 @@
-//! The lives of tables in an ordinary program: how one begins, the rounds in which it meets its events, and how it
-//! ends.
+//! The *life* of a table in an ordinary program: its creation, its events (such as a new index), and its deletion.
 //!
-//! A *round* puts one event into every position that matters, for every path:
+//! Each event gets one *round*. A *capture* is a backup and a saved time, and is recovered by every recovery path:
 //!
 //! ```text
 //! capture A, write, EVENT, write, capture B, recover A, …, recover B
 //! ```
 //!
-//! The event lies between a capture and its recovery, between a write and its capture, and before a write. The deletion
-//! of the table is one more capture, and its SYSTEM backup is restored after the events of the table's *successor*.
-//! Meanwhile a *neighbour* with a similar name and the same keys has a life of its own.
+//! So the event comes between a capture and its recovery, between a write and its capture, and before a write. A
+//! deleted table is replaced by a *successor*, and its SYSTEM backup is restored after the successor's events.
+//! Meanwhile a *neighbour* table has a similar name and the same keys, which exposes a service that mixes tables up.
 
 use lookback_machine::definition::Definition;
 use lookback_machine::object::{ImportEncoding, ImportFormat};
@@ -28,13 +27,13 @@ use crate::random_program::imports::ALL_IN_ONE_OBJECT;
 pub(super) const ITEM_COUNT: usize = 7;
 const NEIGHBOUR_ITEM_COUNT: usize = 4;
 
-/// How a table is followed by the next.
+/// How a table is replaced by its successor.
 #[derive(Clone, Copy)]
 pub(super) enum Succession {
     /// It is deleted, and created again.
     Recreated,
     RecreatedWithOtherKeys,
-    /// It is deleted, and its name is given to a copy.
+    /// It is deleted, and restored under the same name.
     RestoredFromBackup,
     RestoredFromSystemBackup,
     Imported,
@@ -53,7 +52,7 @@ pub(super) const SUCCESSIONS: [Succession; 7] = [
 ];
 
 impl Generator {
-    /// The first of the world's names that no table has.
+    /// The first of the program's table names that is not in use.
     pub(super) fn unused_name(&self) -> Name {
         let mut names = self.world.names.iter().copied();
         names.find(|name| !self.state().has_table(name)).known("a free name")
@@ -65,8 +64,7 @@ impl Generator {
         names.find(|&name| name != table && self.state().has_table(name))
     }
 
-    /// Creates a table with random indexes and settings, and with the key schema at this position among those of the
-    /// world.
+    /// Creates a table with random indexes and settings. `position` selects one of the program's key schemas.
     pub(super) fn create_with_schema(&mut self, name: Name, position: usize) {
         let schema = self.world.key_pools.get(position).known("a key schema").schema.clone();
         let definition = self.any_definition(&schema, self.world.index_percent);
@@ -118,8 +116,8 @@ impl Generator {
                 continue;
             }
             if is_successor && !self.has_lasting_system_backup() {
-                // An earlier event has taken weeks, and this one too has to lie between a SYSTEM backup and its
-                // restore.
+                // Earlier events have taken weeks, so the latest SYSTEM backup is near or past its expiry. Create
+                // another, because this event too must come between a SYSTEM backup and its restore.
                 self.live_briefly(self.unused_name(), 1);
             }
             self.write_any_kind(table);
@@ -152,7 +150,7 @@ impl Generator {
         {
             self.recover_latest(capture);
         }
-        // What earlier tables have left behind has to outlast the event too.
+        // The backups of deleted tables must survive the event too.
         let state = self.state();
         let mut orphans = state.on_demand_backups();
         orphans.retain(|&it| state.table_of(state.backup(it).snapshot).deleted_s.is_some());
@@ -176,8 +174,8 @@ impl Generator {
         self.apply(DeleteTable(table));
     }
 
-    /// Ends the life of a table, and returns its successor, which is ready for its first round. A succession that the
-    /// program has no features or no time for is replaced by a new table of the same name.
+    /// Deletes a table, and returns its successor, which is ready for its first round. If the program lacks the
+    /// features or the time for this kind of succession, the successor is a new table of the same name.
     pub(super) fn succeed(&mut self, table: Name, succession: Succession) -> Name {
         let own_backups = self.backups_of(table);
         let mut successor = table;
@@ -237,7 +235,7 @@ impl Generator {
 
     fn import_as(&mut self, name: Name) {
         let pool = self.world.key_pools.first().known("a key schema").clone();
-        // No promise is about imports, so their items are too plain to make one fail.
+        // Ordinary programs do not test imports, so the items are plain enough not to make an import fail.
         let items = self.numbered_items(&pool.schema, ITEM_COUNT as u64, ITEM_COUNT as u64);
         let encoding = ImportEncoding::uncompressed(ImportFormat::Json);
         if let Some(files) = self.upload_items(encoding, &items, ALL_IN_ONE_OBJECT) {
@@ -257,8 +255,8 @@ impl Generator {
         self.restore_as(copy, source).then_some(copy)
     }
 
-    /// Makes a copy, uses it like any table, and deletes it. That must leave its source and the source's captures
-    /// alone.
+    /// Restores a copy of the table, writes to the copy, and deletes it. The source table and its captures must not
+    /// change.
     pub(super) fn use_and_delete_copy(&mut self, table: Name, copied: Copied) {
         let (instant, backup) = (self.state().next_instant(), self.state().backups.len());
         let Some(copy) = self.make_copy(table, copied) else {
@@ -290,7 +288,8 @@ impl Generator {
         }
     }
 
-    /// Gives the neighbour the shortest period, lets that pass, turns its recovery off, and deletes its backups.
+    /// Gives the neighbour a recovery period of one day, waits for longer, turns its recovery off, and deletes its
+    /// backups. None of that may affect `table`.
     pub(super) fn reconfigure_neighbour(&mut self, table: Name) {
         let Some(neighbour) = self.neighbour_of(table) else {
             return;

@@ -1,5 +1,6 @@
-//! The history for a service that is as slow as DynamoDB. A restore takes it up to 13 minutes, so all jobs start
-//! together, at the end.
+//! The ordinary program for a service that is as slow as DynamoDB. A restore there takes up to 13 minutes, so the
+//! program takes one *capture* (a backup and a saved time) of two tables, and starts all restores and exports together
+//! at the end.
 
 use lookback_machine::operation::Operation::{self, Await, DeleteTable, Wait};
 use lookback_machine::operation::{ExportScope, RestoreSource};
@@ -18,10 +19,10 @@ impl Generator {
         self.state().has_real_clock() && self.state().can_wait(WAITS_S) && !self.has(Feature::NoLag)
     }
 
-    /// Takes two tables through the events that need no job, around one capture of both. One table is then deleted and
-    /// comes back from its backups, while the other is restored and exported as of the capture.
+    /// Runs the quick events before and after one capture of two tables. One table is then deleted and restored from
+    /// its backups, while the other is restored and exported as of the capture.
     pub(super) fn live_for_one_round_of_jobs(&mut self, lives: &[Vec<Event>], deletes_first: bool) {
-        // Counted as spent for now, so that nothing else uses it.
+        // Mark all waiting time as spent, so that no event uses it. It is refunded where it is needed.
         let total_s = self.state().wait_s_left.known("the time for waits");
         self.machine.state.spend_wait_time(total_s);
         let first = self.begin_first_life();

@@ -1,7 +1,7 @@
-//! The ordinary programs that are about much of one thing. They have no events, which would only make their failures
-//! slow to shrink.
+//! The *scenes*: ordinary programs that test scale, such as a table of 1,060 items or 104 backups of one table. They
+//! have none of the events of other ordinary programs, which would only make their failures slow to shrink.
 //!
-//! The counts just exceed round limits that a store may have.
+//! The counts just exceed round limits that a store may have. A *capture* is a backup and a saved time of a table.
 
 use lookback_machine::attribute::{Scalar, with_attributes};
 use lookback_machine::definition::{Definition, GLOBAL_INDEX, IndexDefinition, Projection};
@@ -34,25 +34,25 @@ pub(super) const SCENES: [fn(&mut Generator); 10] = [
     Generator::chain_of_increments,
 ];
 
-/// Together they exceed a page of 1 MB, even if its last item may be beyond that.
+/// The sizes of the large items. Together they need more than one page, even if a page may end beyond 1 MB.
 const LARGE_TEXT_BYTES: [usize; 7] = [70_000, 330_000, 17_000, 270_000, 140_000, 270_000, 35_000];
 const MANY_ITEM_COUNT: u64 = 1_060;
 const MANY_PER_PARTITION: u64 = 130;
-/// A long history has so many versions of each of so many items.
+/// `long_history` writes this many versions of each of `VERSIONED_ITEM_COUNT` items.
 const VERSION_COUNT: usize = 270;
 const VERSIONED_ITEM_COUNT: u64 = 8;
-/// An odd interval is unlikely to coincide with that of a store's own snapshots.
+/// The versions between two captures. An odd interval is unlikely to coincide with that of a store's own snapshots.
 const CAPTURED_VERSION_INTERVAL: usize = 67;
-/// A heavy history has so many versions of an item of this size, which make over 32 MiB.
+/// `heavy_history` writes this many versions of an item of `HEAVY_TEXT_BYTES`, which add up to over 32 MiB.
 const HEAVY_VERSION_COUNT: usize = 92;
 const HEAVY_TEXT_BYTES: usize = 370_000;
-/// One in so many of many items has attributes that the others lack.
+/// In the table with many items, one item in this many has attributes that the others lack.
 const ODD_ITEM_INTERVAL: usize = 53;
 const BACKUP_COUNT: usize = 104;
-/// One in so many of those backups follows a write.
+/// In `many_backups`, one backup in this many follows a write.
 const CHANGED_BACKUP_INTERVAL: usize = 13;
 const BRIEF_LIFE_COUNT: usize = 22;
-/// The interval and the number of the writes of each rhythm. They outlast a day, and the longest month.
+/// The interval and the number of writes in each series of `steady_rhythms`. One outlasts a day, the other any month.
 const RHYTHMS: [(i64, usize); 2] = [(HOUR_S, 26), (DAY_S, 33)];
 const INCREMENT_COUNT: usize = 3;
 
@@ -99,8 +99,8 @@ impl Generator {
         self.restore_backups(backups);
     }
 
-    /// A capture after each kind of write. A store that notes whether a table has changed has to notice each. This is
-    /// also the longest chain of backups, and has more jobs than an account may run at once.
+    /// Takes a capture after each kind of write, because a store that tracks whether a table has changed must notice
+    /// each kind. This is also the longest chain of backups, with more jobs in total than an account may run at once.
     fn every_kind_of_write_alone(&mut self) {
         let table = self.create_plain_table();
         self.create_with_schema(self.unused_name(), 0);
@@ -172,7 +172,7 @@ impl Generator {
         self.recover_capture(before);
         self.recover_capture(after);
         if self.needs_recovery() {
-            // Now the items are older than the history.
+            // Restart the recovery window, so that the items are older than the window.
             self.apply(Operation::Configure(table, Setting::NoRecovery));
             self.turn_recovery_on(table);
             let capture = self.capture(table).known("a capture");
@@ -228,7 +228,7 @@ impl Generator {
         self.delete_and_restore(table, Some(before));
     }
 
-    /// A backup every few hours. Most find the table as the one before did.
+    /// A backup every few hours. Most of them have the same items as the one before.
     fn many_backups(&mut self) {
         if !self.has(Feature::Backups) {
             return;
@@ -282,9 +282,9 @@ impl Generator {
         let mut items = self.numbered_items(&KEYS, count as u64, MANY_PER_PARTITION);
         for (interval_s, count) in RHYTHMS {
             let mut early = None;
-            for (beat, item) in items.drain(..count).enumerate() {
+            for (position, item) in items.drain(..count).enumerate() {
                 self.apply(Operation::single_write(table, ItemAction::Put(item)));
-                if beat == 1 {
+                if position == 1 {
                     early = self.capture(table);
                 }
                 self.apply(Wait(interval_s));
@@ -296,8 +296,8 @@ impl Generator {
         }
     }
 
-    /// A consumer that follows a table by incremental exports has the table as it was only if they hold every change,
-    /// in either view.
+    /// Takes consecutive incremental exports, with and without old images. A consumer can rebuild the table from them
+    /// only if they hold every change.
     fn chain_of_increments(&mut self) {
         if !self.has(Feature::Exports) || !self.has(Feature::IncrementalExports) {
             return;
@@ -324,8 +324,8 @@ impl Generator {
         }
     }
 
-    /// A deletion by the time to live is a write like any other. And an item that a capture holds comes back, even
-    /// after its time.
+    /// A deletion by the time to live must be recovered like any other write. And an item that was in a capture must be
+    /// recovered, even after it has expired.
     fn items_that_expire(&mut self) {
         if !self.has(Feature::TimeToLive) {
             return;

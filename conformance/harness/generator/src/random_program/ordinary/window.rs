@@ -1,4 +1,5 @@
-//! The events of ordinary programs that move the start of a table's recovery window, and that recover its ends.
+//! The events of ordinary programs that test the *recovery window*, the interval of times to which a table can be
+//! restored. They move its start, for example by shortening the recovery period, and recover times at or near its ends.
 //!
 //! A service may trim its history only when it is written to, so a write follows each change and each long wait.
 
@@ -9,7 +10,7 @@ use lookback_machine::time::{BAND_S, DAY_S, HOUR_S, RETENTION_DAYS};
 
 use crate::random_program::Generator;
 
-/// How long before a capture may leave the window it is recovered. It leaves time for three jobs.
+/// A capture (a saved time and a backup) is recovered this long before it may leave the window: enough for three jobs.
 const WINDOW_MARGIN_S: i64 = 5 * HOUR_S;
 
 impl Generator {
@@ -36,7 +37,7 @@ impl Generator {
     }
 
     pub(super) fn turn_recovery_off_and_on(&mut self, table: Name) {
-        // What the history has got wrong so far cannot be seen afterwards.
+        // Check the window first: turning recovery off discards it, with any defects in it.
         self.recover_earlier_instant(table);
         if !self.try_apply(Configure(table, Setting::NoRecovery)) {
             return;
@@ -64,7 +65,7 @@ impl Generator {
         self.recover_just_inside_window(table);
     }
 
-    /// Gives a table some days of history, and then a period that cuts it in two.
+    /// Gives a table some days of history, and then sets a recovery period that drops the older part of it.
     fn shorten_period(&mut self, table: Name) {
         if self.state().window(table).is_none() {
             return;
@@ -134,7 +135,7 @@ impl Generator {
         }
     }
 
-    /// Waits until all writes so far are older than the window. Their items must stay, and their deletions too.
+    /// Waits until all writes so far are older than the window. Their effects, deletions included, must remain.
     pub(super) fn outgrow_window(&mut self, table: Name) {
         let Some(period_s) = self.awaitable_period_s(table) else {
             return;

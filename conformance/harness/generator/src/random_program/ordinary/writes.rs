@@ -1,8 +1,11 @@
-//! The kinds of write of an ordinary program. Each is certain to leave a trace in the table, or is one that must leave
-//! none.
+//! The kinds of write in an ordinary program, such as "a PutItem that changes one digit" or "a transaction whose
+//! condition fails". Each kind is either certain to change the table, or must change nothing.
 //!
-//! A service often handles one kind apart from the others, and a later write of another kind would hide what it has
-//! missed. So a kind comes alone, and never touches the first keys of a table, whose items stay as old as the table.
+//! A service often has separate code for one kind, and may forget to record that kind for recovery. A later write to
+//! the same item would hide the omission, so kinds are sent one at a time.
+//!
+//! Keys come from a *pool*, the fixed list of keys for a key schema. The items under its first keys are never
+//! rewritten, so that every recovery also includes items that are as old as the table.
 
 use lookback_machine::attribute::{Scalar, numbered_key, with_attributes};
 use lookback_machine::canonical::key_id;
@@ -20,7 +23,7 @@ use Change::{
 use Manner::{AcrossTables, ByArn, Conditional, OnOneKey, Plain, Rejected, Repeated};
 use Route::{Batch, Legacy, Single, Statement, StatementBatch, StatementTransaction};
 
-/// How many keys of a pool keep their first items.
+/// How many keys at the start of a pool keep their first items.
 const SETTLED_KEY_COUNT: usize = 2;
 /// The number of the first key that is not from a pool.
 const FIRST_NEW_KEY: u64 = 2_000;
@@ -51,6 +54,7 @@ enum Change {
     Delete,
 }
 
+/// How the changes of a write are sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Manner {
     Plain,
@@ -67,6 +71,7 @@ enum Manner {
     Repeated,
 }
 
+/// The API that carries a write, the manner in which it is sent, and what it does to its items.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct WriteKind(Route, Manner, &'static [Change]);
 
@@ -158,7 +163,7 @@ impl Generator {
             return self.change_one_key(table, changes);
         }
         let mut item_changes = self.changes_of_distinct_keys(table, route, changes);
-        // A statement is refused by a further condition, which only an update is certain to have.
+        // A PartiQL write is made to fail by an extra condition, which only an update is certain to accept.
         let lacks_update = route.is_partiql() && item_changes.len() < changes.len();
         if item_changes.is_empty() || (manner == Rejected && lacks_update) {
             return false;
@@ -208,8 +213,8 @@ impl Generator {
         Operation::Overlap { operation, writers }
     }
 
-    /// Puts items under up to `count` free keys of the table's pool, the first ones first. The very first has every
-    /// type, so that each type meets whatever happens to any table. The second often has a long text.
+    /// Puts items under the first `count` free keys of the table's pool. The item of the pool's first key has every
+    /// attribute type, so that each type is part of every event and recovery. The second item often has a long text.
     pub(super) fn stock(&mut self, table: Name, count: usize) {
         let Some(schema) = self.schema_of(table) else {
             return;
@@ -272,7 +277,7 @@ impl Generator {
         self.rng.shuffled(keys)
     }
 
-    /// Those of the changes for which the table has a suitable key.
+    /// Gives each change its own key, and skips a change for which the table has no suitable key.
     fn changes_of_distinct_keys(&mut self, table: Name, route: Route, changes: &[Change]) -> Vec<ItemChange> {
         let mut used_keys = Vec::new();
         let mut item_changes = Vec::new();
@@ -353,7 +358,7 @@ impl Generator {
         })
     }
 
-    /// An action on the attributes `v` and `x`, which the less usual kinds of request can express too.
+    /// An action on the attributes `v` and `x`, which PartiQL and legacy requests can express too.
     fn action_on_two_scalars(&mut self, change: Change, key: &Item) -> ItemAction {
         let values = [("v", self.any_scalar(Scalar::N)), ("x", self.any_scalar(Scalar::S))];
         match change {
