@@ -51,6 +51,16 @@ fn no_import_runs_upward() {
 }
 
 #[test]
+fn no_command_depends_on_another() {
+    let commands = Vec::from_iter(folders().into_iter().filter(|(_, folder)| folder.contains("/commands/")));
+    for (_, folder) in &commands {
+        let manifest = manifest(folder);
+        let mut keys = manifest.lines().filter_map(|it| it.split(['.', ' ']).next());
+        assert_eq!(keys.find(|key| commands.iter().any(|(name, _)| name == key)), None, "{folder}");
+    }
+}
+
+#[test]
 fn a_package_is_named_after_its_folder() {
     for (name, folder) in folders() {
         let last = folder.rsplit('/').next().unwrap();
@@ -129,4 +139,17 @@ fn only_loading_saving_and_checksums_read_the_json_of_a_case() {
         reads(text.split("#[cfg(test)]\nmod tests {").next().unwrap()) && !ALLOWED.iter().any(|it| path.ends_with(it))
     });
     assert_eq!(readers, [] as [PathBuf; 0]);
+}
+
+/// A name in a string can be misspelt without an error, and a variant of `Operation` cannot.
+#[test]
+fn the_harness_compares_no_operation_by_its_name() {
+    let names = Vec::from_iter(lookback_client::Operation::ALL.iter().map(|it| it.name())).join("|");
+    let comparison = regex::Regex::new(&format!(r#"[=!]= "({names})"|"({names})" (=>|\||if )"#)).unwrap();
+    let folders = ["harness", "commands/check", "commands/explore"].map(|it| conformance().join(it));
+    for path in folders.iter().flat_map(|it| sources(it)) {
+        let text = std::fs::read_to_string(&path).unwrap();
+        let found = comparison.find(text.split("#[cfg(test)]\nmod tests {").next().unwrap());
+        assert_eq!(found, None, "{}", path.display());
+    }
 }

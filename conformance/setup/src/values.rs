@@ -46,7 +46,7 @@ pub fn seconds(text: &str) -> Result<Seconds, String> {
 pub fn minutes(text: &str) -> Result<f64, String> {
     match text.parse::<f64>() {
         Ok(number) if number > 0.0 && number <= 1_440.0 => Ok(number),
-        _ => Err("give minutes, more than 0".to_owned()),
+        _ => Err("give minutes, more than 0 and at most 1440".to_owned()),
     }
 }
 

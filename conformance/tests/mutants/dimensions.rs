@@ -70,18 +70,18 @@ fn slips_of_the_log() -> Vec<Slip> {
             loses_padded_keys,
             "data-pitr/story-keys",
             PointInTime,
-            "have a partition key that differs from another one only by a space at its end",
+            "2 items are wrong",
         ),
-        (keeps_attributes, "data-incremental/story-keys", Incremental, "with a REMOVE of every attribute"),
-        (ends_at_update, "data-pitr/story-changes", PointInTime, "after an index was added"),
-        (ends_at_capacity, "data-pitr/story-changes", PointInTime, "capacity"),
+        (keeps_attributes, "data-incremental/story-keys", Incremental, r#"those that have "strip" in"#),
+        (ends_at_update, "data-pitr/story-changes", PointInTime, r#""backfill" or"#),
+        (ends_at_capacity, "data-pitr/story-changes", PointInTime, "5 items are wrong"),
         (
             restarts,
             "data-pitr/story-changes",
             PointInTime,
             "the service rejects the restore to an instant of 6 days ago",
         ),
-        (starts_late, "data-pitr/story-hurried", PointInTime, "while recovery was on"),
+        (starts_late, "data-pitr/story-hurried", PointInTime, r#""during" or "enabling""#),
         (skips, "data-pitr/shared-table-many", PointInTime, "one in every 1000 of the writes"),
     ]
 }
@@ -173,22 +173,22 @@ fn each_bad_row_gets_its_example_first(corpus: &Corpus) {
 pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
     let slips = slips_of_the_log().into_iter().chain(other_slips());
     let trials = slips.map(|(mutant, id, path, why)| {
-        trial(format!("story-explains-{}", mutant.name), move || {
+        trial(format!("scenario-explains-{}", mutant.name), move || {
             let result = control::judge(&mutant, &[control::case(corpus, id)]).remove(0);
             let summary = control::summary(&result);
             assert_eq!(control::blamed_paths(&result), [path].into(), "{summary}");
             let whys =
-                control::findings(&result).into_iter().filter(|it| words::names_cause(it)).filter_map(words::insight);
+                control::findings(&result).into_iter().filter_map(words::insight);
             let whys = Vec::from_iter(whys);
             assert!(whys.first().is_some_and(|it| it.contains(why)), "{whys:?}: {summary}");
         })
     });
     let of_reports = [
-        trial("story-is-not-unsettled-by-a-shared-table", || {
+        trial("scenario-is-not-unsettled-by-a-shared-table", || {
             a_later_path_of_a_shared_table_does_not_unsettle_an_earlier_one(corpus)
         }),
-        trial("story-cell-names-what-was-not-judged", || a_cell_names_what_was_not_judged(corpus)),
-        trial("story-of-each-bad-row-comes-first", || each_bad_row_gets_its_example_first(corpus)),
+        trial("scenario-cell-names-what-was-not-judged", || a_cell_names_what_was_not_judged(corpus)),
+        trial("scenario-of-each-bad-row-comes-first", || each_bad_row_gets_its_example_first(corpus)),
     ];
     trials.chain(of_reports).collect()
 }

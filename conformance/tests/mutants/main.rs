@@ -108,6 +108,7 @@ fn main() {
         }),
         trial("common-mistakes-have-mutants", move || assert_common_mistakes_have_mutants(mutants, corpus, &source)),
         trial("clauses-are-known", || assert_clauses_are_known(corpus)),
+        table::first_runs_pass(whole_corpus),
         table::verification(whole_corpus, smoke),
         table::gate_verification(whole_corpus, smoke),
     ];

@@ -33,7 +33,7 @@ pub fn trials(corpus: &'static Corpus) -> [Trial; 3] {
         (one_for_a_partition, "data-system-backup/story-long"),
     ];
     slips.map(|(mutant, id)| {
-        trial(format!("story-catches-{}", mutant.name), move || {
+        trial(format!("scenario-catches-{}", mutant.name), move || {
             let result = control::judge(&mutant, &[control::case(corpus, id)]).remove(0);
             assert_eq!(control::blamed_paths(&result).len(), 1, "{result:#?}");
         })

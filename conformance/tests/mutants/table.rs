@@ -202,6 +202,14 @@ pub fn verification(corpus: &'static Corpus, smoke: &'static SmokeProfile) -> Tr
     crate::trial("sources-catch-what-their-table-says", verify).with_ignored_flag(true)
 }
 
+/// The model that the runner compares fields with makes ARNs as the service does here, so that one ARN may stand for
+/// different jobs on the two sides.
+pub fn first_runs_pass(corpus: &'static Corpus) -> Trial {
+    crate::trial("recovery-programs-pass-their-first-run", move || {
+        assert!(sources::recovery_programs(sources::planned_run(), corpus).count() > 40);
+    })
+}
+
 /// The test that `--profile gate` catches each mutant that a case of smoke catches which it leaves out.
 pub fn gate_verification(corpus: &'static Corpus, smoke: &'static SmokeProfile) -> Trial {
     let verify = move || {

@@ -147,6 +147,11 @@ impl Operation {
         self.is_restore() || matches!(self, Self::CreateTable | Self::ImportTable)
     }
 
+    /// Whether it is a call that the runner performs itself, such as `$write`.
+    pub fn is_of_runner(self) -> bool {
+        self.name().starts_with('$')
+    }
+
     /// Whether it is a request to S3, as a journal names one.
     pub fn is_of_s3(self) -> bool {
         self.name().starts_with("s3:")

@@ -29,7 +29,7 @@ pub use file::S3File;
 pub use sides::{expected, got};
 pub use title::{title, title_of_earlier_cause, wrong_items};
 pub use told::EarlierCause;
-pub use told::Told;
+pub use told::Context;
 
 /// How many of the last lines that a service has printed are shown. Two suffice for the end of a traceback: the place
 /// and the message.

@@ -26,7 +26,7 @@ pub use lookback_gate::baseline::table::Damage;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::failure_report::Told;
+use crate::failure_report::Context;
 pub use crate::verdict::Verdict;
 use crate::verdict::reason::{Reason, ReasonKind};
 pub use assertion::{Assertion, FROM_MODEL, VariableSource};
@@ -96,7 +96,7 @@ pub struct Finding {
     pub plainer: Option<Arc<Finding>>,
     /// The calls that have led to it. JSON leaves them out.
     #[serde(skip)]
-    pub told: Option<Arc<Told>>,
+    pub told: Option<Arc<Context>>,
     /// For an early end: the kind of the reason in `got`. JSON has only its text.
     #[serde(skip)]
     pub reason_kind: ReasonKind,
@@ -387,7 +387,7 @@ impl Finding {
     /// The operation that went wrong. A step with generated writes calls several.
     pub fn operation(&self) -> Operation {
         match (&self.step.kind, self.wanted.operation()) {
-            (StepKind::GeneratedWrites, Some(operation)) => operation.into(),
+            (StepKind::GeneratedWrites, Some(operation)) => operation,
             _ => self.step.operation(),
         }
     }

@@ -316,7 +316,7 @@ impl Comparison {
     ///
     /// # Errors
     /// The summary cannot be written.
-    pub(crate) fn tell_github(&self, command: &str) -> Result<(), CommandError> {
+    pub(crate) fn annotate_github(&self, command: &str) -> Result<(), CommandError> {
         if !actions::is_in_github_actions() {
             return Ok(());
         }
@@ -356,7 +356,7 @@ impl Comparison {
         if let Some(path) = wanted.html {
             files::write_report(path, &self.page(command))?;
         }
-        self.tell_github(command)?;
+        self.annotate_github(command)?;
         Ok(status)
     }
 }
@@ -374,7 +374,7 @@ pub fn publish_error(command: &str, junit: Option<&PathBuf>, error: &CommandErro
         let xml = junit::render(command, 0.0, comparison.tests(command), (NOT_JUDGED, ""));
         drop(files::write_junit(path, xml));
     }
-    drop(comparison.tell_github(command));
+    drop(comparison.annotate_github(command));
 }
 
 #[cfg(test)]

@@ -147,7 +147,7 @@ impl Evidence {
         // losses count, so that a wrong `is_told` can never let the run pass.
         let losses = match reasons.is_empty() {
             true => self.losses.unexcused_groups(),
-            false => self.losses.untold(),
+            false => self.losses.unshown(),
         };
         reasons.extend(losses.iter().map(reason_of_loss));
         let has_judged = self.asked.iter().any(|it| it.1 == Coverage::Judged);

@@ -85,7 +85,7 @@ pub enum Fact {
     /// otherwise. The set has the keys, in their canonical text form, of the items that it could not judge.
     Checked(CheckSubject, BTreeSet<String>),
     /// The service has behaved differently from what was expected, and the case goes on.
-    Wrong(Weight, Findings),
+    Wrong(FindingRole, Findings),
     /// A response that is not judged, because the right one is not known.
     Observed(String),
     /// The most recent failure prevented a comparison of items.
@@ -158,7 +158,7 @@ pub enum Sender {
 
 /// Whether a finding fails its case.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Weight {
+pub enum FindingRole {
     /// An expectation of a step is not met, which fails the case.
     Fails,
     /// A *relation* is broken: a rule that all responses must satisfy, whatever their steps expect. That fails the case
@@ -259,7 +259,7 @@ impl Journal {
         let mut failures = Vec::new();
         for fact in self.facts() {
             match fact {
-                Fact::Wrong(Weight::Fails, findings) => failures.push(findings),
+                Fact::Wrong(FindingRole::Fails, findings) => failures.push(findings),
                 Fact::Resumed { mismatches, .. } => failures.extend(&mismatches.failures),
                 _ => {}
             }

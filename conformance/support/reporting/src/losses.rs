@@ -153,14 +153,14 @@ impl Losses {
     }
 
     /// Marks the losses that the report already describes elsewhere, as failures. The others are *untold*.
-    pub fn mark_told(&mut self, is_told: impl Fn(&Loss) -> bool) {
+    pub fn mark_shown(&mut self, is_told: impl Fn(&Loss) -> bool) {
         for loss in &mut self.0 {
             loss.is_told |= is_told(loss);
         }
     }
 
     /// One group for each cause that has no excuse, and that the report does not describe elsewhere.
-    pub fn untold(&self) -> Vec<Group<'_>> {
+    pub fn unshown(&self) -> Vec<Group<'_>> {
         groups(self.unexcused().filter(|it| !it.is_told))
     }
 
@@ -174,10 +174,10 @@ impl Losses {
         groups(self.iter().filter(|it| it.excuse == Some(excuse)))
     }
 
-    /// A paragraph for each of the [`Self::untold`] groups.
+    /// A paragraph for each of the [`Self::unshown`] groups.
     pub fn text(&self, columns: Option<usize>) -> String {
         let mut text = String::new();
-        for group in self.untold() {
+        for group in self.unshown() {
             let label = match group.first.doubt {
                 Some(_) => "not judged:",
                 None => "FAIL ",
@@ -188,7 +188,7 @@ impl Losses {
         text
     }
 
-    /// A JUnit test for each of the [`Self::untold`] groups.
+    /// A JUnit test for each of the [`Self::unshown`] groups.
     pub fn tests(&self, command: &str) -> Vec<Test> {
         let test = |group: Group<'_>| {
             let (status, kind) = match group.first.doubt {
@@ -206,7 +206,7 @@ impl Losses {
                 took_s: 0.0,
             }
         };
-        self.untold().into_iter().map(test).collect()
+        self.unshown().into_iter().map(test).collect()
     }
 }
 

@@ -29,7 +29,7 @@ const RULE_OF_TOKENS: &str =
     "A transaction that is repeated with its ClientRequestToken within ten minutes has no further effect. (ITEM-019)";
 
 /// Builds the failure reports for the verdict on one history.
-pub struct Teller<'a> {
+pub struct ReportWriter<'a> {
     calls: Calls<'a>,
     verdict: &'a Verdict,
     contract: &'a Contract,
@@ -45,7 +45,7 @@ pub fn title_of(failure_report: &FailureReport) -> &str {
     failure_report.title.strip_prefix(FAIL).unwrap_or(&failure_report.title)
 }
 
-impl<'a> Teller<'a> {
+impl<'a> ReportWriter<'a> {
     pub fn new(history: &'a History, verdict: &'a Verdict, contract: &'a Contract) -> Self {
         Self { calls: Calls::new(history), verdict, contract }
     }

@@ -263,6 +263,22 @@ fn block_on<T>(work: impl Future<Output = T>) -> T {
     runner::runtime().block_on(Box::pin(work))
 }
 
+pub fn planned_run() -> &'static PlannedRun {
+    let args = CommandLine::parse_from(["explore", "--endpoint", "model"]).args;
+    Box::leak(Box::new(block_on(PlannedRun::new(args, SEED, false)).unwrap()))
+}
+
+/// Runs each recovery program once on the correct model, and panics if it fails.
+pub fn recovery_programs(run: &'static PlannedRun, corpus: &'static Corpus) -> impl Iterator<Item = Program> {
+    let programs = block_on(run.recovery_programs()).into_iter().enumerate();
+    programs.map(move |(number, program)| {
+        Program::of_harness(format!("program {number}"), move |target| {
+            let exploration = block_on(run.run_recovery(&program, target, Arc::default()));
+            run.failure_reports(&exploration.unwrap(), corpus).is_some()
+        })
+    })
+}
+
 /// Runs every program of every source once, on the correct model.
 pub fn all(corpus: &'static Corpus) -> Vec<Source> {
     let mut sources = Vec::from(CASE_SOURCES.map(|(name, about)| {
@@ -270,15 +286,7 @@ pub fn all(corpus: &'static Corpus) -> Vec<Source> {
         Source::measured(name, about, cases.map(Program::of_case))
     }));
 
-    let args = CommandLine::parse_from(["explore", "--endpoint", "model"]).args;
-    let run: &'static PlannedRun = Box::leak(Box::new(block_on(PlannedRun::new(args, SEED, false)).unwrap()));
-    let recovery = block_on(run.recovery_programs()).into_iter().enumerate();
-    let recovery = recovery.map(|(number, program)| {
-        Program::of_harness(format!("program {number}"), move |target| {
-            let exploration = block_on(run.run_recovery(&program, target, Arc::default()));
-            run.failure_reports(&exploration.unwrap(), corpus).is_some()
-        })
-    });
+    let run = planned_run();
     let items = block_on(run.item_programs()).into_iter().enumerate();
     let items = items.map(|(number, program)| {
         Program::of_harness(format!("program {number}"), move |target| {
@@ -288,7 +296,7 @@ pub fn all(corpus: &'static Corpus) -> Vec<Source> {
     });
     let seeds = SIMULATED_SEEDS.map(Program::of_simulation);
     sources.extend([
-        Source::measured("machine", "the recovery programs of `explore --seed 7`", recovery).random(),
+        Source::measured("machine", "the recovery programs of `explore --seed 7`", recovery_programs(run, corpus)).random(),
         Source::measured("items", "the item programs of `explore --seed 7`", items).random(),
         Source::measured("simulation", "the seeds of a plain `simulate`", seeds).random(),
     ]);

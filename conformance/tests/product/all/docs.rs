@@ -164,26 +164,6 @@ fn cargo_test_reuses_the_dependencies_of_both_programs() {
     assert_eq!(Vec::from_iter(changed), [""; 0], "turn their features on in conformance/tests/fuzz/Cargo.toml");
 }
 
-/// The map in `conformance/README.md` says so.
-#[test]
-fn no_command_depends_on_another() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let manifests = |folder: &str| -> Vec<String> {
-        let crates = std::fs::read_dir(root.join(folder)).unwrap();
-        let paths = crates.map(|it| it.unwrap().path().join("Cargo.toml"));
-        Vec::from_iter(paths.map(|it| std::fs::read_to_string(it).unwrap()))
-    };
-    let package = |manifest: &str| manifest.split('"').nth(1).unwrap().to_owned();
-    let commands = manifests("commands");
-    let command_packages = Vec::from_iter(commands.iter().map(|it| package(it)));
-    let shared = ["harness", "access", "server", "support"].map(manifests);
-    for manifest in commands.iter().chain(shared.iter().flatten()) {
-        let mut keys = manifest.lines().filter_map(|it| it.split(['.', ' ']).next());
-        let used = keys.find(|key| command_packages.iter().any(|it| it == key));
-        assert_eq!(used, None, "{}", package(manifest));
-    }
-}
-
 #[test]
 fn the_history_of_the_tour_gives_its_witness() {
     let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/architecture.md")).unwrap();

@@ -35,8 +35,7 @@ fn service(behaviour: Behaviour) -> TargetFactory {
 }
 
 fn pair(behaviour: Behaviour) -> ServicePair {
-    let mut gate = FailingCauses::default();
-    gate.needs_evidence = true;
+    let gate = FailingCauses { needs_evidence: true, ..FailingCauses::default() };
     ServicePair {
         target: service(behaviour),
         reference: service(|call| call.forward()),

@@ -94,7 +94,7 @@ impl Outcome {
     /// Losses count in every kind of run. `is_shown` says which of them the report already describes elsewhere.
     fn of_report(report: &Report, mut evidence: Evidence, success: &str, is_shown: impl Fn(&Loss) -> bool) -> Self {
         let mut losses = report.losses.clone();
-        losses.mark_told(is_shown);
+        losses.mark_shown(is_shown);
         evidence.add_losses(&losses);
         Self::decided(evidence, success)
     }

@@ -139,7 +139,7 @@ impl Fault {
         let is_job = operation.creates_table() || JOBS.contains(&operation);
         match (self, operation) {
             (Self::CleanStop | Self::Kill, _) => is_job || operation == RESTART,
-            (Self::LostRequest, _) => !operation.name().starts_with('$'),
+            (Self::LostRequest, _) => !operation.is_of_runner(),
             _ if let Some(token) = token_field(operation) => input.get(token).is_some(),
             // The abandoned request may take effect late, and would then overwrite a later write or setting.
             (Self::Disconnect, _) => is_job || operation == DeleteBackup,

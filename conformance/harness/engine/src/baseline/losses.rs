@@ -73,17 +73,17 @@ impl<R: SampleRun> Suspects<'_, R> {
             }
         }
         let mut losses = Losses::from_iter(losses);
-        losses.mark_told(|loss| {
+        losses.mark_shown(|loss| {
             let mut undecided = entries.iter().filter(|it| it.standing == BaselineStanding::Undecided);
             has_regression || undecided.any(|it| it.cases.contains(&loss.case) && it.sides.is_some())
         });
-        entries.extend(losses.untold().iter().map(entry));
+        entries.extend(losses.unshown().iter().map(entry));
         for group in losses.excused_by(Excuse::Accepted) {
             if self.rules.accepted.contains(&name_of_loss(&group.first.cause)) {
                 entries.push(Entry::new(BaselineStanding::Accepted, title(&group)));
             }
         }
-        losses.mark_told(|_| true);
+        losses.mark_shown(|_| true);
         losses
     }
 }

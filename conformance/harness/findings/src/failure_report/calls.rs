@@ -1,5 +1,5 @@
 //! Chooses the *events* of a failure report, the lines that show what led to a failure. `journal::events` collects the
-//! [`ReportCalls`], and `Told` asks [`ReportCalls::events`] for the lines about one wrong item.
+//! [`ReportCalls`], and `Context` asks [`ReportCalls::events`] for the lines about one wrong item.
 //!
 //! A few writes are all shown. Of many, only those of the wrong item are, and without such an item they are counted. A
 //! long series of similar events keeps its first and its last ones.

@@ -1,6 +1,6 @@
 //! What a finding keeps of the run's *journal* (its log of events), so that its failure report can be printed later.
 //!
-//! `journal::events` attaches a [`Told`] to a finding, and `failure_report::events` asks it for the *events*, the calls
+//! `journal::events` attaches a [`Context`] to a finding, and `failure_report::events` asks it for the *events*, the calls
 //! that a report prints. These depend on which wrong item the report takes as its example, and that may change after
 //! the run. So the calls themselves are kept, unless they are too large.
 
@@ -17,7 +17,7 @@ use crate::finding::Finding;
 const KEPT_BYTES_MAX: usize = 512 << 10;
 
 /// The calls that have led to a finding.
-pub struct Told {
+pub struct Context {
     kept: Kept,
     pub(super) cause: Option<EarlierCause>,
     pub(super) clock: ReportClock,
@@ -46,7 +46,7 @@ pub enum EarlierCause {
     DeletedBackup,
 }
 
-impl Told {
+impl Context {
     pub fn new(calls: ReportCalls, cause: Option<EarlierCause>, clock: ReportClock, finding: &Finding) -> Self {
         let kept = if calls.size_bytes() <= KEPT_BYTES_MAX {
             Kept::Calls(calls)
@@ -68,15 +68,15 @@ impl Told {
 }
 
 /// Compares the events, and not the requests, because the names of tables in those differ from run to run.
-impl PartialEq for Told {
+impl PartialEq for Context {
     fn eq(&self, other: &Self) -> bool {
         self.events(None) == other.events(None)
     }
 }
 
-impl Eq for Told {}
+impl Eq for Context {}
 
-impl std::fmt::Debug for Told {
+impl std::fmt::Debug for Context {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         out.debug_list().entries(self.events(None)).finish()
     }

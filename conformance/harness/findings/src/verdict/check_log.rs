@@ -48,7 +48,7 @@ impl CheckId {
         let (step, position) = (&finding.step, finding.step.position.clone());
         match &finding.place {
             _ if step.index.is_none() && !position.is_empty() => {
-                Self { position, subject: CheckSubject::Calls(step.operation().to_owned().to_string()) }
+                Self { position, subject: CheckSubject::Calls(step.operation().to_string()) }
             }
             Place::Read(read) => Self { position, subject: CheckSubject::of_read(read, finding.aspect) },
             _ => Self::of_step(position),

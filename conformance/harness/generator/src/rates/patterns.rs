@@ -130,7 +130,7 @@ impl Generator {
     }
 
     fn bursts(&mut self) -> RatePattern {
-        let burst = all_but_create().map(|it| calls(it.into(), self.table(), rate(it.into())));
+        let burst = all_but_create().map(|it| calls(it, self.table(), rate(it)));
         named("in bursts a second apart", vec![beat(SECOND_MS, 2, burst)])
     }
 
@@ -139,7 +139,7 @@ impl Generator {
     fn uneven_groups(&mut self) -> RatePattern {
         let mut beats = Vec::new();
         for _ in 0..3 {
-            let group = Vec::from_iter(all_but_create().map(|it| calls(it.into(), self.table(), rate(it.into()) / 5)));
+            let group = Vec::from_iter(all_but_create().map(|it| calls(it, self.table(), rate(it) / 5)));
             let gap_ms = self.between(30, 90);
             beats.push(beat(SECOND_MS - 4 * gap_ms, 1, group.clone()));
             beats.push(beat(gap_ms, 4, group));
@@ -229,7 +229,7 @@ impl Generator {
         pauses.map(|(length, pause_ms)| {
             let table = self.table();
             let burst = |create_count| {
-                let others = all_but_create().map(|it| calls(it.into(), table, rate(it.into())));
+                let others = all_but_create().map(|it| calls(it, table, rate(it)));
                 Vec::from_iter(others.chain([calls(CREATE, table, create_count)]))
             };
             let create_count = if pause_ms == weeks_ms { rate(CREATE) } else { 2 };

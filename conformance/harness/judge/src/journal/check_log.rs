@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use lookback_findings::finding::Findings;
 use lookback_findings::verdict::check_log::{CheckId, CheckLog, LoggedJob, RunEnding};
 
-use super::{Fact, Journal, Sender, Stop, Weight};
+use super::{Fact, Journal, Sender, Stop, FindingRole};
 
 impl Journal {
     pub(super) fn check_log(&self) -> CheckLog {
@@ -36,7 +36,7 @@ impl Journal {
                 // The verdict may leave out these two kinds of finding. A `Relation`, a broken rule that all responses
                 // must satisfy, is reported only if no step reports the same, and a `BesideBaseline` never fails a
                 // case. The check log keeps them all, so that two builds can be compared in them.
-                Fact::Wrong(Weight::Relation | Weight::BesideBaseline, Findings(findings)) => {
+                Fact::Wrong(FindingRole::Relation | FindingRole::BesideBaseline, Findings(findings)) => {
                     check_log.further_findings.extend_from_slice(findings);
                 }
                 Fact::FieldsNotCompared(why) => check_log.fields_not_compared.push(*why),

@@ -1,5 +1,5 @@
 //! Collects the calls of a journal that explain a finding. `Journal::result` attaches them to the finding as a
-//! [`Told`], from which reports print the [failure report](lookback_reporting::failure_report) of the failure.
+//! [`Context`], from which reports print the [failure report](lookback_reporting::failure_report) of the failure.
 //!
 //! This module finds the failing call, and `relevance` and `feeds` the earlier ones that it depends on. A failure
 //! report shows only the writes of one wrong item. All writes are kept here nevertheless, because the code that reports
@@ -16,7 +16,7 @@ use lookback_case_format::case::fault::Fault;
 use lookback_case_format::program::Program;
 use lookback_client::Caller;
 use lookback_client::Operation::{self, CreateTable, DeleteBackup, ListBackups};
-use lookback_findings::failure_report::{Earlier, EarlierCause, Last, ReportCalls, ReportItem, ReportWrite, Told};
+use lookback_findings::failure_report::{Earlier, EarlierCause, Last, ReportCalls, ReportItem, ReportWrite, Context};
 use lookback_findings::finding::{Finding, Got, StepId, StepKind, Tier, Wanted, reads_items};
 use lookback_findings::json::{Json, elements};
 use lookback_reporting::failure_report::Event;
@@ -87,7 +87,7 @@ fn told_of(
     finding: &Finding,
     quoted_request: Option<&str>,
     unfiltered_max: usize,
-) -> Option<Told> {
+) -> Option<Context> {
     let position = position_of_failing_call(&timeline.entries, finding, quoted_request)?;
     // If a table is missing because its creation was rejected, the failure report ends with that rejection instead.
     let failed_creation = position_of_failed_creation(finding, timeline.entries.get(..=position)?);
@@ -129,7 +129,7 @@ fn told_of(
         }),
         None => deleted_backup(finding, failing, &changes),
     };
-    Some(Told::new(calls, cause, timeline.clock.clone(), finding))
+    Some(Context::new(calls, cause, timeline.clock.clone(), finding))
 }
 
 /// Which of the earlier calls explain a failing one.

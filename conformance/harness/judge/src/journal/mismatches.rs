@@ -28,7 +28,7 @@ use lookback_findings::words;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{Fact, Gap, Journal, Stop, Weight};
+use super::{Fact, Gap, Journal, Stop, FindingRole};
 use crate::stored::{Failure, finding_of};
 
 /// The operations that set up a table, and are no part of any recovery path.
@@ -72,7 +72,7 @@ impl Mismatches {
         for (step, fact) in &journal.entries {
             match fact {
                 Fact::Resumed { mismatches, .. } => all = mismatches.clone(),
-                Fact::Wrong(Weight::Fails, findings) => all.failures.push(findings.clone()),
+                Fact::Wrong(FindingRole::Fails, findings) => all.failures.push(findings.clone()),
                 Fact::NotCompared(gap) => all.skip_comparison(program, step.index, gap.clone()),
                 Fact::Unbound(name) => all.unbound.push(name.clone()),
                 _ => {}

@@ -17,7 +17,7 @@ use lookback_findings::words::summary;
 use serde_json::Value;
 
 use super::mismatches::Mismatches;
-use super::{Fact, Journal, Stop, Weight, assertions};
+use super::{Fact, Journal, Stop, FindingRole, assertions};
 
 impl Journal {
     /// The verdict is `Pending` unless the last entry of the journal is `Fact::Ended`.
@@ -77,7 +77,7 @@ fn note_comparisons(check_log: &mut CheckLog, program: &Program, findings: &[Fin
 fn with_broken_relations(journal: &Journal, outcome: Result<(), Stop>) -> Result<(), Stop> {
     let mut broken_relations: Vec<&Finding> = Vec::new();
     for fact in journal.facts() {
-        if let Fact::Wrong(Weight::Relation, Findings(findings)) = fact {
+        if let Fact::Wrong(FindingRole::Relation, Findings(findings)) = fact {
             broken_relations.extend(findings);
         }
     }

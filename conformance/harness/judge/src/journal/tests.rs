@@ -1,6 +1,6 @@
 //! Tests which verdict a case gets from the facts in its journal, the log of its run.
 //!
-//! A *finding* is something that the service got wrong, and its `Weight` says how it counts. `Fails` is an unmet
+//! A *finding* is something that the service got wrong, and its `FindingRole` says how it counts. `Fails` is an unmet
 //! expectation of a step. `Relation` breaks a rule that all responses must satisfy, whatever their steps expect.
 //! `BesideBaseline` matters only when two builds of a service are compared.
 
@@ -8,11 +8,11 @@ use lookback_findings::finding::{Finding, Got, Wanted};
 use lookback_findings::verdict::CaseResult;
 use lookback_findings::verdict::Verdict::{Fail, Indeterminate, Pass, Unsupported};
 
-use super::Weight::{BesideBaseline, Fails, Relation};
+use super::FindingRole::{BesideBaseline, Fails, Relation};
 use super::*;
 
 /// Always the same finding, with this weight.
-fn wrong(weight: Weight) -> Fact {
+fn wrong(weight: FindingRole) -> Fact {
     Fact::Wrong(weight, Findings(vec![Finding::at("/A", Wanted::Absent, Got::Nothing)]))
 }
 

@@ -16,7 +16,7 @@ use serde_json::Value;
 use super::wrong::Wrong;
 
 /// Fewer keys often share a word by chance.
-const WRONG_KEYS_MIN: usize = 3;
+const KEYS_PER_WORD_MIN: usize = 3;
 
 pub(super) struct KeyPattern {
     pub sentence: String,
@@ -41,17 +41,21 @@ fn pattern(expected: &[&str], wrong: &[&str]) -> KeyPattern {
     let count = wrong.len();
     let right = Vec::from_iter(expected.iter().filter(|key| !wrong.contains(key)).map(|key| words(key)));
     let common = wrong.iter().map(|key| words(key)).reduce(|one, other| &one & &other).unwrap_or_default();
-    let candidates = common.into_iter().map(|word| (right.iter().filter(|it| it.contains(word)).count(), word));
-    let rarest = candidates.min().filter(|(right_count, _)| count >= WRONG_KEYS_MIN && *right_count < count);
-    let sentence = match rarest {
-        Some((0, word)) => format!("{count} items are wrong: those that have \"{word}\" in their keys"),
-        Some((right_count, word)) => {
-            format!("{count} items are wrong, of the {} that have \"{word}\" in their keys", count + right_count)
-        }
-        None if count == 1 => "1 item is wrong".to_owned(),
-        None => format!("{count} items are wrong"),
+    // A defect may last for several rounds of writes, which the first parts of the keys name.
+    let rounds = BTreeSet::from_iter(wrong.iter().filter_map(|key| key.split('/').next()));
+    let candidates = common.into_iter().map(|word| BTreeSet::from([word])).chain([rounds]);
+    let counted = candidates.map(|words| (right.iter().filter(|it| !it.is_disjoint(&words)).count(), words));
+    let telling = counted.filter(|(right_count, words)| count >= KEYS_PER_WORD_MIN * words.len() && *right_count < count);
+    let Some((right_count, words)) = telling.min() else {
+        let sentence = if count == 1 { "1 item is wrong".to_owned() } else { format!("{count} items are wrong") };
+        return KeyPattern { sentence, names_cause: false };
     };
-    KeyPattern { sentence, names_cause: rarest.is_some() }
+    let words = Vec::from_iter(words.iter().map(|word| format!("\"{word}\""))).join(" or ");
+    let sentence = match right_count {
+        0 => format!("{count} items are wrong: those that have {words} in their keys"),
+        _ => format!("{count} items are wrong, of the {} that have {words} in their keys", count + right_count),
+    };
+    KeyPattern { sentence, names_cause: true }
 }
 
 fn partition_key(item_or_record: &Value) -> Option<&str> {

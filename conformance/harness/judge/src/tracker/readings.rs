@@ -91,7 +91,7 @@ impl TableTracker {
 
     /// The states that have to be read before a request, apart from those that it ends.
     pub fn states_to_read_before(&self, request: &Request) -> Vec<State> {
-        let handed = self.handed_by(request);
+        let handed = self.source_of_recovery(request);
         let tables = self.tables().filter(|(state, table)| match handed {
             Some((handed, path)) if handed == *state => self.holder(handed) != Some(Blamed::Path(path)),
             _ => self.is_unsettled(*state) && table.is_touched_by(request),
@@ -127,7 +127,7 @@ impl TableTracker {
         if !self.reads_first {
             return;
         }
-        let handed = self.handed_by(request);
+        let handed = self.source_of_recovery(request);
         let tables = self.tables().filter(|(_, it)| it.is_touched_by(request));
         let states = BTreeSet::from_iter(tables.map(|it| it.0).chain(handed.map(|it| it.0)));
         for state in states {

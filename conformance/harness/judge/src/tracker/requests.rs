@@ -72,7 +72,7 @@ impl TableTracker {
 
     /// The source table of a backup, restore or export request, in its current state. A restore counts for the table of
     /// its backup.
-    pub fn handed_by(&self, request: &Request) -> Option<(State, RecoveryPath)> {
+    pub fn source_of_recovery(&self, request: &Request) -> Option<(State, RecoveryPath)> {
         if request.operation.is_read() || request.operation.writes_items() {
             return None;
         }

@@ -6,6 +6,7 @@
 
 use std::ops::RangeInclusive;
 
+use lookback_client::Input;
 use lookback_case_format::case::PagesStep;
 use lookback_case_format::case::fault::{Fault, Load};
 use lookback_case_format::program::{Action, Call, Restart};
@@ -279,6 +280,5 @@ fn makes_index(step: &Action, query: &Value) -> bool {
     if let Some(pointer) = created_table_pointer(operation) {
         return input.text(pointer) == table;
     }
-    let new_index = input.text("/GlobalSecondaryIndexUpdates/0/Create/IndexName");
-    new_index == query.text("IndexName") && input.text("TableName") == table
+    Input::of(input).new_index.as_deref() == query.text("IndexName") && input.text("TableName") == table
 }

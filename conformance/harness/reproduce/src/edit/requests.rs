@@ -1,6 +1,7 @@
 //! Shrinking passes that replace requests by simpler ones, such as a batch by single writes. Used by `edit::PASSES` and
 //! `guesses`.
 
+use lookback_client::Input;
 use lookback_client::Operation::{self, BatchWriteItem, ImportTable, PutItem, TransactWriteItems, UpdateItem};
 use lookback_sequence::json::{Json, child, only_field, segments};
 use lookback_sequence::sequence::Sequence;
@@ -55,8 +56,8 @@ fn imports_object_of(step: &Step, put: &Step) -> bool {
     let Action::Put(upload) = &put.action else {
         return false;
     };
-    let prefix = step.input().text("/S3BucketSource/S3KeyPrefix");
-    step.calls(ImportTable) && upload.put.starts_with(prefix.unwrap_or_default())
+    let prefix = Input::of(step.input()).prefix;
+    step.calls(ImportTable) && upload.put.starts_with(&prefix.unwrap_or_default())
 }
 
 /// A copy of the step with another request. Its assertions were about the response to the old request, so they are

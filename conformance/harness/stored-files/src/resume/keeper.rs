@@ -92,7 +92,7 @@ impl ResumeStore {
                 true => migrate(id, entry, current),
                 false => (
                     carried::unpack(id, &entry.case).map_err(|error| self.damaged(id, &*error))?,
-                    "this run keeps it was",
+                    "this run keeps it as it was",
                 ),
             };
             let change = current.map_or("is not in the catalogue", |_| "has changed");

@@ -21,7 +21,7 @@ fn told(steps: &[(i64, &str, &str, &str)], artefact: &str) -> String {
     let history = history::read(lines.join("\n").as_bytes()).unwrap();
     let contract = Contract::dynamodb();
     let verdict = judge(&history, &contract, &Options::default());
-    let failure_reports = Teller::new(&history, &verdict, &contract).failure_reports();
+    let failure_reports = ReportWriter::new(&history, &verdict, &contract).failure_reports();
     failure_reports.iter().map(|failure_report| failure_report.text(None)).collect()
 }
 

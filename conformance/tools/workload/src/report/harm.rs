@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use lookback_checker::verdict::{Rule, Violation};
 use lookback_reporting::failure_report::{FailureReport, plain};
-use lookback_verdict::failure_report::{Teller, capitalised, failure, title_of};
+use lookback_verdict::failure_report::{ReportWriter, capitalised, failure, title_of};
 
 use super::Report;
 use crate::artefact::{Notes, UNLISTED_SYSTEM_BACKUP};
@@ -53,8 +53,8 @@ impl Report {
         first.filter(|_| self.worst_outside_history().is_none())
     }
 
-    pub(super) fn teller(&self) -> Teller<'_> {
-        Teller::new(&self.recorded.history, &self.verdict, &self.contract)
+    pub(super) fn teller(&self) -> ReportWriter<'_> {
+        ReportWriter::new(&self.recorded.history, &self.verdict, &self.contract)
     }
 
     /// The violations of the history, and the failures that the run has noticed itself, the most harmful first.

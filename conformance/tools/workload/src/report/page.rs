@@ -7,7 +7,7 @@ use lookback_checker::{Outcome, picture};
 use lookback_command::counted;
 use lookback_gate::baseline::Comparison;
 use lookback_page::document;
-use lookback_verdict::failure_report::{Teller, title_of};
+use lookback_verdict::failure_report::{ReportWriter, title_of};
 use maud::{Html, html};
 
 use super::{Report, timeline};
@@ -122,7 +122,7 @@ fn figure(name: &str, count: u64, caption: &str, is_bad: bool) -> Html {
 
 /// One violation with its witness: the recorded facts that contradict each other. Its clauses are the ids of the
 /// violated clauses.
-fn violation_section(violation: &Violation, teller: &Teller<'_>) -> Html {
+fn violation_section(violation: &Violation, teller: &ReportWriter<'_>) -> Html {
     html! {
         section {
             h2 { "In detail: " (title_of(&teller.failure_report(violation))) }

@@ -13,7 +13,7 @@ use lookback_gate::causes::not_offered;
 use lookback_gate::evidence::Coverage;
 use lookback_reporting::failure_report::FailureReport;
 use lookback_reporting::incidents::IncidentKind;
-use lookback_verdict::failure_report::{Teller, title_of};
+use lookback_verdict::failure_report::{ReportWriter, title_of};
 use serde_json::Value;
 
 use super::causes::{Paths, RECOVERY_WINDOW, WRONG_ITEMS, is_hidden_by_wrong_items};
@@ -126,7 +126,7 @@ fn needed_by_failure(cause: &str) -> Option<&str> {
 /// The calls and artefacts of a history, by their ids.
 struct Sources<'a> {
     paths: Paths,
-    teller: Teller<'a>,
+    teller: ReportWriter<'a>,
     calls: BTreeMap<u64, &'a Call>,
     calls_of_artefacts: BTreeMap<u64, u64>,
 }

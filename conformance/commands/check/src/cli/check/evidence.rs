@@ -72,7 +72,7 @@ pub(super) fn partial_refusals(mut refusals: Vec<PartialRefusal>, report: &Repor
         let mut cases = report.cases.iter();
         cases.any(|it| it.id == refusal.refused_in && it.verdict == Verdict::Unsupported && it.expected.is_none())
     });
-    refusals.sort_by(|one, other| one.operation.cmp(&other.operation));
+    refusals.sort_by_key(|it| it.operation);
     refusals.dedup_by(|one, other| one.operation == other.operation);
     let findings = refusals.iter().map(|it| {
         format!(

@@ -60,7 +60,7 @@ impl CheckArgs {
         let may_generate = self.profile == Profile::Promises || self.tries_promises(&Selection::default(), true);
         if self.seed.is_some() && self.is_external() && !may_generate {
             return Err(CommandError(
-                "--seed needs --profile promises or a whole gate, which alone generate programs; `lookback explore --seed N` draws more".to_owned(),
+                "--seed needs --profile promises or a whole gate, which alone generate programs; `lookback explore --seed N` generates more".to_owned(),
             ));
         }
         Ok(())

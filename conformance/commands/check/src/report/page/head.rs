@@ -94,7 +94,7 @@ fn failures(report: &Report, paths: &PathsRow, gate: PageGate<'_>) -> Html {
 /// The losses that no failure of the page shows.
 fn untold_losses(outcome: &Outcome) -> Html {
     html! {
-        @for group in outcome.losses().untold() {
+        @for group in outcome.losses().unshown() {
             h2.bad { (group.summary()) }
             pre tabindex="0" { code { (group.details(None)) } }
         }

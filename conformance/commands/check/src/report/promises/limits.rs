@@ -31,7 +31,7 @@ pub fn add_throttles(rows: &mut [PromiseRow], throttles: &Throttles) {
     };
     let (answer, reason) = match (row.answer, too_early) {
         (Answer::Broken, _) => return,
-        (_, Some(operation)) => (Answer::Broken, breach::throttled_too_early(operation.into())),
+        (_, Some(operation)) => (Answer::Broken, breach::throttled_too_early(operation)),
         // After such a throttle, no rate programs are generated.
         (answer, None) if throttles.may_be_of_others && (answer == Answer::Kept || row.is_partly_kept) => {
             let reason = "calls were throttled, but other clients may share the limits";

@@ -102,7 +102,7 @@ pub fn text(report: &Report, path: RecoveryPath, outcome: &Outcome, next: &str, 
     }
     if let hidden @ 1.. = failure_reports.len().saturating_sub(shown_count) {
         let failure_reports = counted(hidden, "more failure");
-        foot.line("details", &format!("--verbose tells {failure_reports} in this way"));
+        foot.line("details", &format!("--verbose prints {failure_reports} in this way"));
     }
     let cases = counted(report.cases.len(), "case");
     let mut result = format!("{} ({cases}, {:.1} s)", share_that_holds(&rows), report.took_s);

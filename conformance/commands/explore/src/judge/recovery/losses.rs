@@ -36,8 +36,8 @@ impl RecoverySummary {
     /// verdict.
     pub(crate) fn add_untold_losses(&mut self, record: &LossRecord, gate: &FailingCauses) {
         let mut losses = Losses::from_iter(record.losses());
-        losses.mark_told(|it| self.told_losses.contains(&it.cause));
-        for group in losses.untold() {
+        losses.mark_shown(|it| self.told_losses.contains(&it.cause));
+        for group in losses.unshown() {
             let loss = group.first;
             match &loss.doubt {
                 Some(_) if gate.expects(&loss.cause) => {}

@@ -102,7 +102,7 @@ impl Shadow {
 
     /// The model's description of an export, and its summary.
     async fn export_of_model(&self, input: &Value) -> Option<(Value, Value)> {
-        let mut response = self.ask(DescribeExport, input).await?;
+        let mut response = self.ask_with_model_arns(DescribeExport, input).await?;
         let model = response.unset("ExportDescription")?;
         let (bucket, key) = (model.text("S3Bucket")?, model.text("ExportManifest")?);
         let summary = self.read_object(bucket, key).await?;

@@ -4,7 +4,7 @@
 //! Other clients and unanswered requests may add entries, so an entry counts only if it can be matched with a backup or
 //! job of the model.
 
-use lookback_client::Operation::{ListExports, ListImports};
+use lookback_client::Operation::{self, DescribeBackup, DescribeExport, DescribeImport, ListExports, ListImports};
 use lookback_findings::finding::Finding;
 use lookback_findings::json::Json;
 use lookback_findings::verdict::check_log::NotCompared::{self, UnknownToModel};
@@ -57,8 +57,12 @@ impl<'p> Page<'p> {
     }
 
     /// The operation that describes an entry.
-    fn describing_operation(&self) -> String {
-        format!("Describe{}", self.arn_field.trim_end_matches("Arn"))
+    fn describing_operation(&self) -> Operation {
+        match self.call.operation {
+            ListExports => DescribeExport,
+            ListImports => DescribeImport,
+            _ => DescribeBackup,
+        }
     }
 
     /// The model and the service give a backup slightly different times, so a time filter may select different backups.
@@ -82,12 +86,12 @@ impl<'p> Page<'p> {
 impl Shadow {
     /// The entries of all pages that the model returns for the same request.
     async fn entries_of_model(&self, page: &Page<'_>) -> Option<Vec<Value>> {
-        let mut input = page.call.input.clone();
+        let mut input = self.with_model_arns(page.call.input)?;
         let is_paging = |name: &str| LIMITS.contains(&name) || name == page.start_field;
         input.as_object_mut()?.retain(|name, _| !is_paging(name));
         let mut entries = Vec::new();
         loop {
-            let response = self.ask(page.call.operation, &input).await?;
+            let response = self.ask_with_model_arns(page.call.operation, &input).await?;
             entries.extend_from_slice(response.list(page.row.path));
             match response.text(page.cursor_field) {
                 Some(next) => input.set(page.start_field, next),
@@ -117,7 +121,7 @@ impl Shadow {
         };
         let listed_table = page.call.input.text("TableArn")?;
         let input = json!({ page.arn_field: arn });
-        let response = self.ask((&page.describing_operation()).into(), &input).await?;
+        let response = self.ask_with_model_arns(page.describing_operation(), &input).await?;
         let job = description(&response);
         let table = self.describe_table(listed_table).await;
         let is_earlier = job.is("TableArn", listed_table) && job.get("TableId") != table.get("TableId");
@@ -213,7 +217,7 @@ impl Shadow {
     /// little longer.
     async fn has_expired(&self, page: &Page<'_>, arn: &str) -> bool {
         let input = json!({ page.arn_field: arn });
-        !self.deleted.contains(arn) && self.ask((&page.describing_operation()).into(), &input).await.is_none()
+        !self.deleted.contains(arn) && self.ask_with_model_arns(page.describing_operation(), &input).await.is_none()
     }
 
     /// Adds a finding about the list as a whole.

@@ -24,7 +24,7 @@ const BUSY_ERRORS: [&str; 6] = [
 ];
 
 /// The status, such as CREATING, or the error by which a response says that the service is at work.
-pub(super) fn work_in_progress<'a>(operation: Operation, answer: &'a Answer) -> Option<&'a str> {
+pub(super) fn work_in_progress(operation: Operation, answer: &Answer) -> Option<&str> {
     match answer.error() {
         Some(error) if BUSY_ERRORS.contains(&error) => Some(error),
         // Only the message tells this rejection from others.

@@ -10,7 +10,7 @@ use lookback_client::{RawAnswer, Request, Unreachable};
 use lookback_findings::finding::{Finding, Findings, Got, Place, StepId, Wanted, reads_items};
 use lookback_findings::verdict::reason::{Prerequisite, ReasonKind};
 use lookback_judge::journal::wire::{Received, RecordedRequest};
-use lookback_judge::journal::{Fact, Sender, SentCall, Stop, Weight};
+use lookback_judge::journal::{Fact, Sender, SentCall, Stop, FindingRole};
 use serde_json::Value;
 
 use super::detour::waits_for_busy_table;
@@ -55,7 +55,7 @@ fn is_concurrency_quota_error(answer: &Answer) -> bool {
 
 /// The runner's own writes of items are idempotent. Those that a case has written need not be.
 fn is_repeatable(request: &Request, is_own: bool) -> bool {
-    request.operation.is_read() || (is_own && request.operation.name().contains("Item"))
+    request.operation.is_read() || (is_own && request.operation.is_about_items())
 }
 
 fn stop_at(at: &Cursor, error: &Unreachable) -> Stop {
@@ -128,7 +128,7 @@ impl Session<'_> {
         // An HTTP 500 that goes away on a retry fails no case. It is still noted, because it is a regression if the
         // baseline build never returns it.
         if let Some(error) = errors.retried.filter(|_| answer.raw.status < 500) {
-            self.note(Fact::Wrong(Weight::BesideBaseline, error));
+            self.note(Fact::Wrong(FindingRole::BesideBaseline, error));
         }
         if let Some(write) = errors.ambiguous_write {
             self.delete_duplicate_backups(request, &answer).await;
@@ -267,7 +267,7 @@ impl Session<'_> {
         if is_of_step {
             for breach in self.observers.relations.judge(request, &answer) {
                 let findings = self.of_any_step(request.operation, breach);
-                self.note(Fact::Wrong(Weight::Relation, findings));
+                self.note(Fact::Wrong(FindingRole::Relation, findings));
             }
         }
         if answer.is_ok() {

@@ -6,7 +6,7 @@ use lookback_client::{Caller, Operation};
 use lookback_differential_fields::fields::FieldComparison;
 use lookback_findings::finding::{Finding, Findings, Got, StepId, Wanted};
 use lookback_findings::verdict::check_log::CheckSubject;
-use lookback_judge::journal::{Fact, Stop, Weight};
+use lookback_judge::journal::{Fact, Stop, FindingRole};
 use lookback_judge::judge::insight;
 use lookback_judge::tracker::{State, TableTracker};
 
@@ -87,7 +87,7 @@ impl<'a> Session<'a> {
         self.observers.output.show(self.env, &self.at, &mut failure);
         self.observers.output.skip(self.env);
         save_failure(self, &failure);
-        self.note(Fact::Wrong(Weight::Fails, failure));
+        self.note(Fact::Wrong(FindingRole::Fails, failure));
     }
 
     /// Ends the case without a verdict, at the current step.
@@ -153,7 +153,7 @@ impl<'a> Session<'a> {
                 FieldComparison::Equal => {}
                 FieldComparison::Different(new) => new.into_iter().for_each(|finding| {
                     let findings = self.of_any_step(operation, finding);
-                    self.note(Fact::Wrong(Weight::BesideBaseline, findings));
+                    self.note(Fact::Wrong(FindingRole::BesideBaseline, findings));
                 }),
                 FieldComparison::NotMade(why) => self.note(Fact::FieldsNotCompared(why)),
             }

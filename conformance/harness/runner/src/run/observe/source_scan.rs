@@ -28,7 +28,7 @@ use lookback_findings::finding::Blamed;
 use lookback_findings::json::elements;
 use lookback_judge::blame;
 use lookback_judge::blame::trace::BlamedRead;
-use lookback_judge::journal::{Fact, Stop, Weight};
+use lookback_judge::journal::{Fact, Stop, FindingRole};
 use lookback_judge::judge::wrong::ComparedItems;
 use lookback_judge::tracker::bystanders::Bystander;
 use lookback_judge::tracker::evidence::TableEvidence;
@@ -238,7 +238,7 @@ pub async fn check_sources(session: &mut Session<'_>) {
         // If the case has already failed, the blame of that failure says what the scans have shown. The finding is then
         // kept only for comparing builds, where these items must not count as right.
         if session.env.journal.current().failures().next().is_some() {
-            session.note(Fact::Wrong(Weight::BesideBaseline, findings));
+            session.note(Fact::Wrong(FindingRole::BesideBaseline, findings));
         } else {
             session.record_mismatch(findings);
         }

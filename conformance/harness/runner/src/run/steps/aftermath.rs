@@ -13,7 +13,7 @@ use lookback_findings::equality::{has, items_equal, unmatched};
 use lookback_findings::finding::{Aspect, Finding, Got, Place, Read, Wanted};
 use lookback_findings::json::Json;
 use lookback_findings::verdict::check_log::CheckSubject;
-use lookback_judge::journal::{Fact, Weight};
+use lookback_judge::journal::{Fact, FindingRole};
 use lookback_judge::judge::agreement::{key_names, key_of};
 use lookback_judge::judge::generated::format_brief;
 use lookback_judge::tracker::twin::names_table;
@@ -119,7 +119,7 @@ async fn look(
     if let Some(deletion) = DELETIONS.iter().find(|it| it.operation == call.call)
         && session.env.policy().makes_every_check
         && let Ok(input) = session.bindings.value(&call.input)
-        && let Ok(answer) = session.call(deletion.described_by.into(), &input).await
+        && let Ok(answer) = session.call(deletion.described_by, &input).await
     {
         let status = answer.text(deletion.status_pointer);
         let is_deleted = matches!(status, Some("DELETING" | "DELETED"));
@@ -156,7 +156,7 @@ fn note(session: &mut Session<'_>, destroyed: Option<String>) {
     });
     session.note(Fact::Checked(subject, Default::default()));
     let findings = session.findings(Vec::from_iter(finding));
-    session.note(Fact::Wrong(Weight::BesideBaseline, findings));
+    session.note(Fact::Wrong(FindingRole::BesideBaseline, findings));
 }
 
 /// Deletes the `added` items and puts the `lost` ones back. Returns the items of the table afterwards.

@@ -30,7 +30,7 @@ pub const CALL_WITHIN_S: f64 = 60.0;
 
 pub async fn run_call(session: &mut Session<'_>, step: &CallStep) -> Result<(), Stop> {
     // Only a case that was never validated has such a call.
-    if step.call.name().starts_with('$') {
+    if step.call.is_of_runner() {
         return Err(invalid_case(session, "this step is malformed"));
     }
     let request = build_request(session, step).await?;

@@ -7,7 +7,7 @@ use lookback_client::Input;
 use lookback_findings::finding::{Finding, Got, Wanted};
 use lookback_findings::json::Json;
 use lookback_findings::verdict::check_log::LoggedExchange;
-use lookback_judge::journal::{Fact, Stop, Weight};
+use lookback_judge::journal::{Fact, Stop, FindingRole};
 
 use crate::run::observe::session::Session;
 
@@ -24,7 +24,7 @@ pub fn note_outcome(session: &mut Session<'_>, outcome: &Result<(), Stop>) {
     let (wanted, got) = match (outcome, &session.calls.last_exchange) {
         (Ok(()), _) => return session.note_checked(),
         (Err(Stop::Unsupported(_)), Some((request, Some(answer)))) if !answer.is_ok() => {
-            (Wanted::Success(request.operation.into()), answer.into())
+            (Wanted::Success(request.operation), answer.into())
         }
         (Err(Stop::NotPromised(_)), Some((_, Some(answer)))) => {
             (Wanted::words("the response that DynamoDB is seen to give"), Got::Words(answer.shown()))
@@ -32,7 +32,7 @@ pub fn note_outcome(session: &mut Session<'_>, outcome: &Result<(), Stop>) {
         _ => return,
     };
     let refusal = session.findings(vec![Finding::at("", wanted, got)]);
-    session.note(Fact::Wrong(Weight::BesideBaseline, refusal));
+    session.note(Fact::Wrong(FindingRole::BesideBaseline, refusal));
 }
 
 /// Notes the job that a step has started, or that it is about.

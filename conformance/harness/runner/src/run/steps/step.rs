@@ -6,7 +6,7 @@ use futures::future::BoxFuture;
 use lookback_case_format::case::{CallStep, WaitStep};
 use lookback_case_format::program::Action;
 use lookback_findings::sync::lock;
-use lookback_judge::journal::{Fact, Stop, Weight};
+use lookback_judge::journal::{Fact, Stop, FindingRole};
 use lookback_judge::judge::response;
 use lookback_judge::tracker::evidence::TableEvidence;
 
@@ -86,7 +86,7 @@ async fn run_and_judge(session: &mut Session<'_>, step: &Action, remaining: &[Ac
     if let Err(stop) = outcome {
         outcome = past_write(session, step, stop.clone()).await;
         if let (Ok(()), Stop::Fail(findings)) = (&outcome, stop) {
-            session.note(Fact::Wrong(Weight::BesideBaseline, findings));
+            session.note(Fact::Wrong(FindingRole::BesideBaseline, findings));
         }
     }
     match outcome {

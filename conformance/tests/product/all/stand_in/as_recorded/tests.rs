@@ -171,8 +171,7 @@ async fn assert_recovery_programs_pass(seed: u64, steps: u64) {
 }
 
 async fn assert_item_programs_pass(seed: u64, steps: u64) {
-    let mut gate = FailingCauses::default();
-    gate.needs_evidence = true;
+    let gate = FailingCauses { needs_evidence: true, ..FailingCauses::default() };
     let matchers = Matchers::new(&KnownCauses::default()).unwrap();
     let pair = ServicePair {
         target: Arc::new(service),

@@ -23,7 +23,7 @@ impl Flaw {
 
     pub fn is_repeated_by(&self, finding: &Finding) -> bool {
         let is_later = finding.assertion.iter().any(|it| it.step != self.step);
-        let has_field = finding.pointer().is_some_and(|it| it.ends_with(&self.field));
+        let has_field = finding.pointer().and_then(|it| it.rsplit('/').next()) == Some(&self.field);
         is_later && has_field && finding.got == self.value
     }
 }

@@ -40,13 +40,24 @@ impl Shadow {
 
     /// The model's response to a request that was meant for the service. `None` if the model rejects the request.
     pub(in crate::fields) async fn ask(&self, operation: Operation, input: &Value) -> Option<Value> {
+        self.ask_with_model_arns(operation, &self.with_model_arns(input)?).await
+    }
+
+    /// An input with the model's ARNs in the place of the service's. `None` if it is no object.
+    pub(in crate::fields) fn with_model_arns(&self, input: &Value) -> Option<Value> {
         let mut input = input.clone();
         for value in input.as_object_mut()?.values_mut() {
             if let Some(arn) = value.as_str().and_then(|it| self.memory.arns.get(it)) {
                 *value = arn.as_str().into();
             }
         }
-        let request = Request::of(operation, &input);
+        Some(input)
+    }
+
+    /// Like [`Self::ask`], for an input that has the model's ARNs already. They must not be replaced again, because the
+    /// service may use one of them for another job.
+    pub(in crate::fields) async fn ask_with_model_arns(&self, operation: Operation, input: &Value) -> Option<Value> {
+        let request = Request::of(operation, input);
         let answer = self.model.as_ref()?.call(&request).await;
         let answer = answer.ok().map(Answer::new).filter(Answer::is_ok)?;
         Some(answer.json.unwrap_or_default())
