@@ -53,7 +53,7 @@ pub struct Outcome {
 
 impl Outcome {
     /// Whether the failure report of either judge does not show the culprit.
-    pub fn has_unclear_story(&self) -> bool {
+    pub fn has_unclear_report(&self) -> bool {
         hides_culprit(&self.defect, &self.catalogue) || hides_culprit(&self.defect, &self.explore)
     }
 }

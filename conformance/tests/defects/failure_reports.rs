@@ -46,7 +46,7 @@ fn shows_culprit(defect: &Defect, failure_report: &str) -> bool {
 }
 
 #[test]
-fn a_story_needs_the_operation_and_the_member() {
+fn a_report_needs_the_operation_and_the_member() {
     use crate::defect::Change;
 
     let defect = Defect::new(Change::Drops, "Query", "LastEvaluatedKey");

@@ -103,14 +103,14 @@ impl Judge {
             return Verdict::NotMet;
         };
         let failure_report = self
-            .story_of_short_run(defect, users)
-            .or_else(|| self.story_of_item_step(defect, users))
-            .or_else(|| self.story_of_whole_run(defect, users));
+            .report_of_short_run(defect, users)
+            .or_else(|| self.report_of_item_step(defect, users))
+            .or_else(|| self.report_of_whole_run(defect, users));
         failure_report.map_or(Verdict::Missed, Verdict::Found)
     }
 
     /// Programs are long, and compare each response as it comes. So the beginning of one is usually enough.
-    fn story_of_short_run(&self, defect: &Defect, users: &[User]) -> Option<String> {
+    fn report_of_short_run(&self, defect: &Defect, users: &[User]) -> Option<String> {
         let is_program = |user: &&User| !matches!(self.trials[user.trial_index], Trial::Case { .. });
         let mut programs = Vec::from_iter(users.iter().filter(is_program));
         programs.sort_by_key(|it| (it.how.plain_count == 0, it.how.first_cost));
@@ -119,7 +119,7 @@ impl Judge {
     }
 
     /// An item program also calls an operation to wait for a table, but compares only the responses to its steps.
-    fn story_of_item_step(&self, defect: &Defect, users: &[User]) -> Option<String> {
+    fn report_of_item_step(&self, defect: &Defect, users: &[User]) -> Option<String> {
         let has_step = |user: &&User| self.trials[user.trial_index].has_item_step(&defect.operation);
         let mut programs = Vec::from_iter(users.iter().filter(has_step));
         programs.sort_by_key(|it| Reverse(it.how.plain_count));
@@ -154,7 +154,7 @@ impl Judge {
         users
     }
 
-    fn story_of_whole_run(&self, defect: &Defect, users: &[User]) -> Option<String> {
+    fn report_of_whole_run(&self, defect: &Defect, users: &[User]) -> Option<String> {
         let mut budget = if defect.change.shows_at_once() { COST_MAX_IF_SHOWN_AT_ONCE } else { COST_MAX };
         for user in self.by_likelihood(defect, users) {
             let failure_report = self.run(defect, user, usize::MAX);

@@ -62,8 +62,8 @@ fn a_sample_of_defects_is_found() {
         }
     }
     assert!(missed.is_empty(), "the catalogue misses {missed:#?}");
-    for outcome in outcomes.iter().filter(|it| it.has_unclear_story()) {
-        assert!(survivors::is_listed(&outcome.defect, Claim::StoryHides), "the story hides `{}`", outcome.defect);
+    for outcome in outcomes.iter().filter(|it| it.has_unclear_report()) {
+        assert!(survivors::is_listed(&outcome.defect, Claim::ReportHides), "the report hides `{}`", outcome.defect);
     }
     assert!(outcomes.iter().any(|it| it.catalogue.is_found() && it.explore.is_found()));
 }

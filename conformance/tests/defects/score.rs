@@ -98,15 +98,15 @@ fn citations(outcomes: &[Outcome], verdict_of: fn(&Outcome) -> &Verdict) -> Stri
 
 /// How many of the failure reports of both judges show their culprits.
 fn failure_reports(outcomes: &[Outcome]) -> String {
-    let mut story_count = 0;
+    let mut report_count = 0;
     let mut unclear_count = 0;
     for outcome in outcomes {
         for verdict in [&outcome.catalogue, &outcome.explore] {
-            story_count += usize::from(verdict.is_found());
+            report_count += usize::from(verdict.is_found());
             unclear_count += usize::from(hides_culprit(&outcome.defect, verdict));
         }
     }
-    format!("{} of the {story_count} stories", story_count - unclear_count)
+    format!("{} of the {report_count} failure reports", report_count - unclear_count)
 }
 
 /// Rounded down to a tenth of a percent, so that only all is 100.

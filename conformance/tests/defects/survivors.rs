@@ -21,7 +21,7 @@ pub enum Claim {
     /// Although its programs meet the defect.
     ExploreMisses,
     /// It is found, but a failure report does not show its operation or its member.
-    StoryHides,
+    ReportHides,
 }
 
 struct Entry {
@@ -39,7 +39,7 @@ fn parse(text: &str) -> Vec<Entry> {
             Some(("no effect", _reason)) => claim = Some(Claim::NoEffect),
             Some(("catalogue", _reason)) => claim = Some(Claim::CatalogueMisses),
             Some(("explore", _reason)) => claim = Some(Claim::ExploreMisses),
-            Some(("story", _reason)) => claim = Some(Claim::StoryHides),
+            Some(("report", _reason)) => claim = Some(Claim::ReportHides),
             _ => entries.push(Entry {
                 claim: claim.unwrap_or_else(|| panic!("`{line}` has no reason above it")),
                 pattern: Regex::new(&format!("^(?:{})$", line.trim())).unwrap(),
@@ -67,7 +67,7 @@ fn supports(outcome: &Outcome, claim: Claim) -> bool {
         Claim::NoEffect => !verdicts.iter().any(|it| it.is_found()),
         Claim::CatalogueMisses => !outcome.catalogue.is_found(),
         Claim::ExploreMisses => !outcome.explore.is_found(),
-        Claim::StoryHides => outcome.has_unclear_story(),
+        Claim::ReportHides => outcome.has_unclear_report(),
     }
 }
 
@@ -94,8 +94,8 @@ fn mistakes_of(entries: &[Entry], outcomes: &[Outcome], all: &[Defect]) -> Vec<S
         if *explore == Verdict::Missed && !is_among(entries, defect, Claim::ExploreMisses) {
             mistakes.push(format!("explore does not find `{defect}`"));
         }
-        if outcome.has_unclear_story() && !is_among(entries, defect, Claim::StoryHides) {
-            mistakes.push(format!("a story hides `{defect}`"));
+        if outcome.has_unclear_report() && !is_among(entries, defect, Claim::ReportHides) {
+            mistakes.push(format!("a report hides `{defect}`"));
         }
     }
     for Entry { claim, pattern } in entries {

@@ -84,7 +84,7 @@ pub fn cases(has_restarts: bool, is_chosen: impl Fn(&Case) -> bool) -> Vec<Trial
     for case in &corpus().cases {
         let is_about_data = || case.id.starts_with("data-") || case.has_generated_data();
         if is_chosen(case) && case.unspecified.is_none() && !is_about_data() {
-            let text = case.source.to_string();
+            let text = case.source().to_string();
             trials.push(Trial::Case { case, text, has_restarts });
         }
     }
