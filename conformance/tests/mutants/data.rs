@@ -102,7 +102,7 @@ impl DataMutant {
             run: Box::new(move |case| same.run(case)),
             name: self.name(),
             may_catch: Box::new(move |case| {
-                case.capability() == group && case.id.contains(id_part) && case.source.to_string().contains(format)
+                case.capability() == group && case.id.contains(id_part) && case.source().to_string().contains(format)
             }),
             catches: Box::new(move |case| shows_wrong_copy(&self.run(case))),
         })

@@ -125,7 +125,7 @@ fn write_outline(script: &mut ShellScript, case: &Case, has_faults: bool) {
         "{why}, so this script runs Lookback.\n\
          If the case fails, give the script `--pytest DIR`, which writes a short pytest file. Its steps:"
     ));
-    for step in case.written_steps() {
+    for step in case.source().list("steps") {
         script.comment(&format!("  {step}"));
     }
 }

@@ -30,6 +30,7 @@ pub mod table;
 pub mod typed;
 mod walk;
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::ops::{Deref, DerefMut};
 
@@ -49,8 +50,8 @@ pub use table::TableSpec;
 #[derive(Clone, Debug, Default)]
 pub struct Case {
     program: Program,
-    /// The whole file, for checksums and for saving the case as it was written.
-    pub source: Value,
+    /// The JSON of its file. A generated program has none, because it would double its memory.
+    file: Option<Value>,
     /// One sentence that states the expected behaviour.
     pub title: String,
     /// Background for the reader.
@@ -83,6 +84,7 @@ impl Case {
     /// A stand-in, for reports, for a case of which a stored file has only the id.
     pub fn placeholder(id: &str) -> Self {
         let mut case = Self { title: "A case that is no longer in the catalogue".to_owned(), ..Self::default() };
+        case.forget_source();
         case.id = id.to_owned();
         case.kind = crate::program::ProgramKind::of_id(id);
         case
@@ -94,10 +96,30 @@ impl Case {
 
     /// The case of a program that Lookback has generated.
     pub fn of_program(program: Program, title: String) -> Self {
-        let mut source = program.file();
-        source.set("title", title.as_str());
-        source.set("clauses", program.clauses.clone());
-        Self { program, source, title, ..Self::default() }
+        Self { program, title, ..Self::default() }
+    }
+
+    /// The whole file, for checksums and for saving the case as it was written.
+    pub fn source(&self) -> Cow<'_, Value> {
+        if let Some(file) = &self.file {
+            return Cow::Borrowed(file);
+        }
+        let mut file = self.program.file();
+        file.set("title", self.title.as_str());
+        file.set("clauses", self.program.clauses.clone());
+        Cow::Owned(file)
+    }
+
+    /// Makes the case match no stored checksum.
+    pub fn forget_source(&mut self) {
+        self.file = Some(Value::Null);
+    }
+
+    /// Drops the steps that write, read or compare items, which are nearly all of a generated program's memory. What is
+    /// left cannot run, but still tells a report which recoveries a passing program has made.
+    pub fn drop_items(&mut self) {
+        self.program.steps.retain(|step| step.operation().is_some_and(|it| !it.is_about_items() && !it.writes_items()));
+        self.program.steps.shrink_to_fit();
     }
 
     /// Whether the case has far more steps than any one failure needs, so that only shrinking shows which steps matter.
@@ -132,10 +154,6 @@ impl Case {
         self.is_slow
     }
 
-    /// Its steps as they are written in its file.
-    pub fn written_steps(&self) -> &[Value] {
-        self.source.list("steps")
-    }
 }
 
 /// How the ids of a user's own cases begin.

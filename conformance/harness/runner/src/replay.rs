@@ -134,7 +134,7 @@ async fn replay_entry(recording: &mut Recording, case: &Case, entry: &RecordedCa
     };
     let mut carried = None;
     if run.is_err()
-        && let Some(own) = recording.case_of(entry)?.filter(|it| it.source != case.source)
+        && let Some(own) = recording.case_of(entry)?.filter(|it| it.source() != case.source())
     {
         run = replay_case(&recording.header, &own, entry).await;
         carried = Some(own);

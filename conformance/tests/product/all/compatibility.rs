@@ -153,7 +153,7 @@ fn open(folder: &Path, name: &str) -> Option<String> {
         }
         "case.json" => {
             let case = load::parse("g/n", name, &text(&path)).unwrap();
-            assert_eq!(case.source, value(&path));
+            assert_eq!(*case.source(), value(&path));
         }
         "regressions" => {
             let cases = names_in(&path).into_iter().filter(|it| it.ends_with(".json"));

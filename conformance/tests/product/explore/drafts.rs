@@ -83,11 +83,12 @@ async fn a_saved_case_is_shrunk_later_only_for_its_own_defect_and_if_nobody_has_
     assert_eq!(replay(DEFECT).await, (true, 1));
     assert_eq!(replay(&["CreateBackup"]).await, (false, 0));
 
-    let mut case = load_regressions(folder.path()).unwrap().remove(0);
-    std::fs::write(&case.id, format!("{:#}", case.source)).unwrap();
+    let case = load_regressions(folder.path()).unwrap().remove(0);
+    let mut file = case.source().into_owned();
+    std::fs::write(&case.id, format!("{file:#}")).unwrap();
     assert_eq!(replay(DEFECT).await, (true, 1));
-    case.source["why"] = json!("A note of the maintainer");
-    std::fs::write(&case.id, case.source.to_string()).unwrap();
+    file["why"] = json!("A note of the maintainer");
+    std::fs::write(&case.id, file.to_string()).unwrap();
     assert_eq!(replay(DEFECT).await, (true, 0));
 }
 

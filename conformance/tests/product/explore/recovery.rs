@@ -123,7 +123,7 @@ async fn a_saved_finding_fails_until_the_service_is_fixed() {
     let run = explore(service(IGNORES_RESTORE_TIME), settings(0)).await;
     let is_of_restore = |it: &FailureGroup| it.cause == "point in time: missing items";
     let case = saved_case(IGNORES_RESTORE_TIME, run, is_of_restore).await;
-    assert!(case.steps.len() <= 15, "{}", case.source);
+    assert!(case.steps.len() <= 15, "{}", case.source());
     assert_eq!(case.clause(), "PITR-RESTORE-011");
     for (defect, fails) in [(IGNORES_RESTORE_TIME, true), (NO_DEFECT, false)] {
         let mut summary = RecoverySummary::default();
@@ -147,7 +147,7 @@ async fn a_saved_finding_keeps_its_tier() {
         let case = saved_case(defect, run, |it| it.tier == tier).await;
         let mut summary = RecoverySummary::default();
         Explorer::new(service(defect), data_only).replay(std::slice::from_ref(&case), &mut summary).await;
-        assert_eq!(summary.findings[0].tier, tier, "{}", case.source);
+        assert_eq!(summary.findings[0].tier, tier, "{}", case.source());
         assert_eq!(summary.has_new_findings(), tier == Tier::Data);
     }
 }

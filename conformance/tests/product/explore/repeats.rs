@@ -89,7 +89,8 @@ async fn a_difference_that_comes_once_is_saved_as_flaky() {
         let once = missing_items(move |_| !has_struck.swap(true, Ordering::Relaxed));
         let (case, _) = saved(once, has_drafts).await;
         assert!(case.found().unwrap().runs > Some(1));
-        let check = case.source["steps"].as_array().unwrap().last().unwrap();
+        let file = case.source();
+        let check = file["steps"].as_array().unwrap().last().unwrap();
         assert_eq!(check["call"], "GetItem");
         assert!(check["expect"].is_object(), "{check}");
     }

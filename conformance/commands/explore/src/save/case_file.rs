@@ -75,7 +75,7 @@ pub(super) fn remove(path: &Path) -> Result<(), CommandError> {
 /// edit.
 pub(crate) fn is_as_saved(case: &Case) -> bool {
     let saved_crc = case.found().and_then(|it| it.case_crc);
-    saved_crc == Some(case_crc(&case.source))
+    saved_crc == Some(case_crc(&case.source()))
 }
 
 /// The checksum of a case file without the field `found`, in which that checksum is stored.

@@ -214,7 +214,7 @@ impl Drafts {
         }
         self.note(FailingProgram {
             defect: LikelyDefect::of_case(case, &failure),
-            file: Some(SavedFile { path, content: case.source.clone() }),
+            file: Some(SavedFile { path, content: case.source().into_owned() }),
             is_from_earlier_run: true,
             ..FailingProgram::of_case(name, case, failure, found)
         });

@@ -72,7 +72,7 @@ impl FailingProgram {
             name,
             title: case.title.clone(),
             program: case.program().clone(),
-            content: Content::Written(case.source.clone()),
+            content: Content::Written(case.source().into_owned()),
             failure,
             is_unrepeated: false,
             found,

@@ -54,7 +54,7 @@ pub async fn asserting_case(pair: &ServicePair, shrunk: &ShrunkItemProgram, comm
         return None;
     }
     let (case, _failure) = failing_case(pair, shrunk, command, Gaps::Kept).await?;
-    Some(case_text(&case.source))
+    Some(case_text(&case.source()))
 }
 
 /// A case that passes on the model and fails on the target, with that failure. Unlike [`asserting_case`], this does not

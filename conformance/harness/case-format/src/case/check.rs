@@ -22,8 +22,8 @@ pub fn problems(case: &Case) -> Vec<Problem> {
         root.at("tables").at(name).table(spec);
     }
     root.at("steps").steps(&case.steps);
-    problems.extend(names::unbound(&case.source));
-    problems.extend(super::size::check(&case.source).err());
+    problems.extend(names::unbound(&case.source()));
+    problems.extend(super::size::check(&case.source()).err());
     problems
 }
 

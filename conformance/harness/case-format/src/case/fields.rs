@@ -90,7 +90,7 @@ pub(super) fn case_of(id: String, source: Value) -> Result<Case, Problem> {
     }
     Ok(Case {
         program,
-        source,
+        file: Some(source),
         title: fields.title,
         why: fields.why,
         records: fields.records,

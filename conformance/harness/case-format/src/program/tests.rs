@@ -80,7 +80,7 @@ fn every_case_of_the_catalogue_is_saved_as_the_program_that_it_is() {
     for case in &crate::corpus::shared().unwrap().cases {
         let (program, mut file) = (case.program(), case.program().file());
         for field in ["together", "meanwhile"] {
-            assert_eq!(file.at(field), case.source.at(field), "{}", case.id);
+            assert_eq!(file.at(field), case.source().at(field), "{}", case.id);
         }
         file.set("title", "t");
         let saved = load::of_file(&case.id, file).unwrap();

@@ -68,7 +68,7 @@ impl TryFrom<String> for RecordedVerdict {
 
 /// A checksum of what a case sends and expects.
 fn case_checksum(case: &Case) -> u32 {
-    let mut source = case.source.clone();
+    let mut source = case.source().into_owned();
     remove_remarks(&mut source);
     source.sort_all_objects();
     crc32fast::hash(source.to_string().as_bytes())

@@ -127,7 +127,7 @@ impl Recorder {
 
     /// Keeps the JSON of cases that are about to run, so that it can be stored in their entries.
     pub fn add_cases(&self, cases: &[&Case]) {
-        let sources = cases.iter().map(|it| (it.id.clone(), it.source.to_string()));
+        let sources = cases.iter().map(|it| (it.id.clone(), it.source().to_string()));
         lock(&self.sources).extend(sources);
     }
 

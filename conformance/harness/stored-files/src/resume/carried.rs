@@ -10,7 +10,7 @@ use lookback_case_format::case::Case;
 
 pub(super) fn pack(case: &Case) -> io::Result<String> {
     let mut packed = GzEncoder::new(Vec::new(), Compression::default());
-    packed.write_all(case.source.to_string().as_bytes())?;
+    packed.write_all(case.source().to_string().as_bytes())?;
     Ok(BASE64_STANDARD.encode(packed.finish()?))
 }
 

@@ -7,7 +7,7 @@ use crate::resume::state::{CaseProgress, Stage, checksum, hash};
 
 /// Whether a case matches a saved checksum. Version 1 of the format hashed the whole case.
 pub fn is_unchanged(case: &Case, saved: &str) -> bool {
-    hash(case) == saved || checksum(&case.source) == saved
+    hash(case) == saved || checksum(&case.source()) == saved
 }
 
 /// Handles an entry whose case has changed to `current`, or no longer exists. Returns the case to use, and a phrase
@@ -17,7 +17,7 @@ pub(crate) fn migrate(id: &str, entry: &mut CaseProgress, current: Option<&Case>
     let fate = match (&entry.stage, current) {
         (Stage::Judged(_), _) => {
             // The verdict belongs to the old steps, so an expectation file must not record it for the current ones.
-            case.source = Value::Null;
+            case.forget_source();
             "it keeps its verdict"
         }
         (_, Some(_)) => {

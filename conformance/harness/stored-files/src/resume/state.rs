@@ -160,7 +160,7 @@ const DESCRIPTIVE_FIELDS: [&str; 5] = ["$schema", "title", "clauses", "records",
 
 /// A checksum of the executable parts of a case, in eight hexadecimal digits.
 pub fn hash(case: &Case) -> String {
-    let mut executed = case.source.clone();
+    let mut executed = case.source().into_owned();
     if let Value::Object(fields) = &mut executed {
         fields.retain(|name, _| !DESCRIPTIVE_FIELDS.contains(&name.as_str()));
     }

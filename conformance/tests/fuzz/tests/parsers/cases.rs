@@ -16,11 +16,12 @@ pub fn check(input: &[u8]) {
             return;
         }
     };
-    let written = case.source.to_string();
+    let written = case.source().to_string();
     let reparsed = parse("group/name", "name.json", &written).unwrap();
     assert_eq!(format!("{reparsed:?}"), format!("{case:?}"));
     explain::script(&case, None);
-    let steps = case.source["steps"].as_array().unwrap();
+    let file = case.source();
+    let steps = file["steps"].as_array().unwrap();
     for step in steps {
         let body = &step["expect"]["body"];
         for actual in [Some(body), Some(&step["in"]), Some(&Value::Null), None] {

@@ -123,7 +123,7 @@ async fn a_restored_index_may_be_filled_long_after_its_table_is_active() {
     let cases = corpus().cases.iter().filter(|case| {
         let program = case.program();
         let restores = ["RestoreTableFromBackup", "RestoreTableToPointInTime"];
-        let has_index = case.source.to_string().to_lowercase().contains("index");
+        let has_index = case.source().to_string().to_lowercase().contains("index");
         let is_short = !case.id.starts_with("data-") || case.id == GENERATED_CASE;
         has_index && is_short && restores.iter().any(|it| program.has_call((*it).into()))
     });

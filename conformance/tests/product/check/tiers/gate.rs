@@ -80,7 +80,10 @@ async fn only_a_case_that_is_newer_than_the_file_and_loses_nothing_may_fail() {
     };
     let edited = |edit: fn(&mut serde_json::Value)| {
         let mut cases = CORPUS.cases.clone();
-        cases.iter_mut().for_each(|case| edit(&mut case.source));
+        let case = cases.iter_mut().find(|it| it.id == ID).unwrap();
+        let mut file = case.source().into_owned();
+        edit(&mut file);
+        *case = lookback_case_format::case::load::of_file(ID, file).unwrap();
         written_by(&cases, &passed)
     };
     let mut earlier_cases = CORPUS.cases.clone();

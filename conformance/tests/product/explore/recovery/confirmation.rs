@@ -58,7 +58,7 @@ async fn a_wrong_response_that_does_not_repeat_fails_as_flaky() {
     assert_eq!(run.exit_status(), 1, "{}", run.recovery);
     assert!(run.recovery.findings[0].detail.starts_with("flaky"), "{}", run.recovery);
     let case = saved_case(rejects_once, run, |_| true).await;
-    assert_eq!(case.source["found"]["runs"], 20, "{}", case.source);
+    assert_eq!(case.source()["found"]["runs"], 20, "{}", case.source());
 }
 
 #[tokio::test(start_paused = true)]
@@ -72,14 +72,14 @@ async fn the_case_of_a_defect_of_the_afternoon_fails_whenever_it_is_replayed() {
     let is_flaky = |it: &FailureGroup| it.detail.starts_with("flaky");
     assert!(!run.recovery.findings.iter().any(is_flaky), "{}", run.recovery);
     let case = saved_case(rests_after_noon, run, |it| it.cause.contains("CreateBackup")).await;
-    assert!(case.source["found"].get("pytest_crc").is_none(), "{}", case.source);
+    assert!(case.source()["found"].get("pytest_crc").is_none(), "{}", case.source());
     for hour in [0, 6, 12, 18] {
         let target = service(rests_after_noon)();
         target.wait(std::time::Duration::from_secs(hour * 3_600)).await.unwrap();
         let (explorer, mut summary) =
             (Explorer::new(Arc::new(move || target.clone()), settings(0)), RecoverySummary::default());
         explorer.replay(std::slice::from_ref(&case), &mut summary).await;
-        assert!(summary.has_new_findings(), "{hour}: {}", case.source);
+        assert!(summary.has_new_findings(), "{hour}: {}", case.source());
     }
 }
 

@@ -8,10 +8,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::pin::pin;
-use std::sync::Mutex;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures::future::{join, maybe_done, select};
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use lookback_findings::sync::lock;
 use lookback_case_format::case::Case;
 use lookback_findings::finding::{Findings, RecoveryPath};
 use lookback_findings::verdict::reason::ReasonKind;
@@ -56,15 +59,32 @@ pub struct Search {
     /// The limit on the waits of a history. `None` on a movable clock.
     wait_s_max: Option<i64>,
     is_on_aws: bool,
-    generated: Mutex<Vec<Case>>,
+    /// How many histories exist at a time. `None` if all are generated before the first one runs, and are kept whole.
+    histories_at_once: Option<usize>,
+    /// The programs that have begun, by their ids.
+    generated: Mutex<BTreeMap<String, Arc<Case>>>,
+    /// How many programs have been planned since [`Self::take_planned_count`].
+    planned_count: AtomicUsize,
 }
 
 /// The programs that have run together, by their ids.
-type Batch = BTreeMap<String, (Case, CaseResult)>;
+type Batch = BTreeMap<String, (Arc<Case>, CaseResult)>;
 
 impl Search {
     pub fn new(seed: u64, wait_s_max: Option<i64>) -> Self {
-        Self { seed, wait_s_max, is_on_aws: false, generated: Mutex::default() }
+        Self { seed, wait_s_max, is_on_aws: false, histories_at_once: None, generated: Mutex::default(), planned_count: AtomicUsize::new(0) }
+    }
+
+    /// Saves memory: generates each history only when one of `jobs` places is free, and
+    /// [drops the items](Case::drop_items) of those that pass. That has no effect on a real clock, where all histories
+    /// have to wait at the same time.
+    pub fn generating_lazily(self, jobs: usize) -> Self {
+        Self { histories_at_once: (!self.has_real_clock()).then_some(jobs), ..self }
+    }
+
+    /// How many further programs will run, for a progress display.
+    pub fn take_planned_count(&self) -> usize {
+        self.planned_count.swap(0, Ordering::Relaxed)
     }
 
     pub fn on_aws(seed: u64, wait_s_max: i64) -> Self {
@@ -77,7 +97,8 @@ impl Search {
 
     /// The cases of the programs that have begun.
     pub fn into_cases(self) -> Vec<Case> {
-        self.generated.into_inner().unwrap_or_default()
+        let generated = self.generated.into_inner().unwrap_or_default();
+        generated.into_values().map(Arc::unwrap_or_clone).collect()
     }
 
     /// Runs probes, and then histories on the `open_paths`. `run` runs a batch of cases concurrently.
@@ -168,7 +189,10 @@ impl Search {
                 return Ok(results);
             }
             let histories = Vec::from_iter(numbers.iter().map(|it| self.history(*it, &features)));
-            let batch = self.run_batch(&histories, run).await?;
+            let batch = match self.histories_at_once {
+                Some(count) => self.run_lazily(&histories, count, run).await?,
+                None => self.run_batch(&histories, run).await?,
+            };
             let damaged = |number: &u64| {
                 let ended = batch.get(&self.history(*number, &features).id());
                 ended.map_or_else(Vec::new, |(case, result)| damage::of(case, result))
@@ -262,13 +286,43 @@ impl Search {
         run: &impl AsyncFn(&[&Case]) -> Result<Vec<CaseResult>, TargetLost>,
     ) -> Result<Batch, TargetLost> {
         let cases = Vec::from_iter(programs.iter().filter_map(Generated::case));
+        self.planned_count.fetch_add(cases.len(), Ordering::Relaxed);
+        self.run_cases(cases, run).await
+    }
+
+    /// Like [`Self::run_batch`], with at most `count` whole programs in memory, apart from those that do not pass.
+    async fn run_lazily(
+        &self,
+        programs: &[Generated],
+        count: usize,
+        run: &impl AsyncFn(&[&Case]) -> Result<Vec<CaseResult>, TargetLost>,
+    ) -> Result<Batch, TargetLost> {
+        self.planned_count.fetch_add(programs.len(), Ordering::Relaxed);
+        let run_one = async |program: &Generated| {
+            let mut batch = self.run_cases(Vec::from_iter(program.case()), run).await?;
+            for (id, (case, _)) in batch.iter_mut().filter(|(_, (_, result))| result.verdict == Verdict::Pass) {
+                let mut generated = lock(&self.generated);
+                // The case is changed in place only if nothing else refers to it.
+                generated.remove(id);
+                Arc::make_mut(case).drop_items();
+                generated.insert(id.clone(), Arc::clone(case));
+            }
+            Ok(batch)
+        };
+        stream::iter(programs).map(|it| Box::pin(run_one(it))).buffer_unordered(count).try_concat().await
+    }
+
+    async fn run_cases(
+        &self,
+        cases: Vec<Case>,
+        run: &impl AsyncFn(&[&Case]) -> Result<Vec<CaseResult>, TargetLost>,
+    ) -> Result<Batch, TargetLost> {
         if cases.is_empty() {
             return Ok(Batch::new());
         }
-        if let Ok(mut generated) = self.generated.lock() {
-            generated.extend_from_slice(&cases);
-        }
-        let mut results = run(&Vec::from_iter(&cases)).await?;
+        let cases = Vec::from_iter(cases.into_iter().map(Arc::new));
+        lock(&self.generated).extend(cases.iter().map(|case| (case.id.clone(), Arc::clone(case))));
+        let mut results = run(&Vec::from_iter(cases.iter().map(Arc::as_ref))).await?;
         let mut batch = Batch::new();
         for case in cases {
             if let Some(position) = results.iter().position(|it| it.id == case.id) {

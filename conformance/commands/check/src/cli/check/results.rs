@@ -91,7 +91,13 @@ impl CheckCommand<'_> {
         let question: Option<&dyn PathQuestion> =
             if asks_promises { Some(&promises) } else { self.is_first_look().then_some(&paths) };
         let started = Instant::now();
-        let search = args.search(setup);
+        let mut search = args.search(setup);
+        // A resumed run generates nothing, so its file has to get all programs at once.
+        if args.resume.is_none() {
+            // The in-process model runs on this thread, so it gains nothing from a second program.
+            let jobs = if setup.embedded_server.is_some() { 1 } else { args.job_count(true) };
+            search = search.generating_lazily(jobs);
+        }
         let open_paths = |runs: &[CaseResult]| {
             let so_far = self.report_of(runs, Some(setup), 0.0);
             promises::open_paths(&so_far.promises, self.selection)

@@ -120,7 +120,8 @@ impl Run<'_> {
     }
 
     async fn run_generated(&self, cases: &[&Case], pool: &Arc<Pool>) -> Results {
-        self.steering.progress.borrow().add_cases(cases.len());
+        let planned_count = self.steering.generation.as_ref().map_or(0, |it| it.search.take_planned_count());
+        self.steering.progress.borrow().add_cases(planned_count);
         generated::register(cases, self.options);
         self.note_unfinished(cases);
         self.run_unexplained(cases, pool).await
