@@ -30,6 +30,7 @@ pub mod table;
 pub mod typed;
 mod walk;
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::ops::{Deref, DerefMut};
 
@@ -49,15 +50,15 @@ pub use table::TableSpec;
 #[derive(Clone, Debug, Default)]
 pub struct Case {
     program: Program,
-    /// The whole file, for checksums and for saving the case as it was written.
-    pub source: Value,
+    /// The JSON of its file. A generated program has none, because it would double its memory.
+    file: Option<Value>,
     /// One sentence that states the expected behaviour.
     pub title: String,
     /// Background for the reader.
     pub why: Option<String>,
     /// Ids of the recorded observations of DynamoDB that support the expected responses.
     pub records: Vec<String>,
-    /// What `explore` has noted when it saved the case.
+    /// Metadata of a case that `explore`, the random search, has saved for a failure.
     pub found: Option<found::Found>,
     is_slow: bool,
     replaces: Vec<String>,
@@ -80,9 +81,10 @@ impl DerefMut for Case {
 }
 
 impl Case {
-    /// Stands in reports for a case of which a stored file has only the id.
+    /// A stand-in, for reports, for a case of which a stored file has only the id.
     pub fn placeholder(id: &str) -> Self {
         let mut case = Self { title: "A case that is no longer in the catalogue".to_owned(), ..Self::default() };
+        case.forget_source();
         case.id = id.to_owned();
         case.kind = crate::program::ProgramKind::of_id(id);
         case
@@ -94,13 +96,33 @@ impl Case {
 
     /// The case of a program that Lookback has generated.
     pub fn of_program(program: Program, title: String) -> Self {
-        let mut source = program.file();
-        source.set("title", title.as_str());
-        source.set("clauses", program.clauses.clone());
-        Self { program, source, title, ..Self::default() }
+        Self { program, title, ..Self::default() }
     }
 
-    /// Whether it has much more than its failure can need, so that only shrinking tells what that is.
+    /// The whole file, for checksums and for saving the case as it was written.
+    pub fn source(&self) -> Cow<'_, Value> {
+        if let Some(file) = &self.file {
+            return Cow::Borrowed(file);
+        }
+        let mut file = self.program.file();
+        file.set("title", self.title.as_str());
+        file.set("clauses", self.program.clauses.clone());
+        Cow::Owned(file)
+    }
+
+    /// Makes the case match no stored checksum.
+    pub fn forget_source(&mut self) {
+        self.file = Some(Value::Null);
+    }
+
+    /// Drops the steps that write, read or compare items, which are nearly all of a generated program's memory. What is
+    /// left cannot run, but still tells a report which recoveries a passing program has made.
+    pub fn drop_items(&mut self) {
+        self.program.steps.retain(|step| step.operation().is_some_and(|it| !it.is_about_items() && !it.writes_items()));
+        self.program.steps.shrink_to_fit();
+    }
+
+    /// Whether the case has far more steps than any one failure needs, so that only shrinking shows which steps matter.
     pub fn is_long_history(&self) -> bool {
         self.id.starts_with(GENERATED) || generated::history::is_history_id(&self.id)
     }
@@ -132,21 +154,18 @@ impl Case {
         self.is_slow
     }
 
-    /// Its steps as they are written in its file.
-    pub fn written_steps(&self) -> &[Value] {
-        self.source.list("steps")
-    }
 }
 
 /// How the ids of a user's own cases begin.
 pub const OWN: &str = "file/";
 
 impl WaitStep {
+    /// Whether the step is `"wait_s": "lag"`, which waits until the latest restorable time has reached the present.
     pub fn is_for_lag(&self) -> bool {
         matches!(&self.wait_s, Quantity::Binding(name) if name == "lag")
     }
 
-    /// A length that is only known at run time counts as 0.
+    /// The length of the wait. `"lag"` counts as `lag_s`, and a variable as 0.
     pub fn length_s(&self, lag_s: f64) -> f64 {
         let unknown_s = if self.is_for_lag() { lag_s } else { 0.0 };
         self.wait_s.number().unwrap_or(unknown_s)

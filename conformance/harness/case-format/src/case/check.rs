@@ -22,13 +22,13 @@ pub fn problems(case: &Case) -> Vec<Problem> {
         root.at("tables").at(name).table(spec);
     }
     root.at("steps").steps(&case.steps);
-    problems.extend(names::unbound(&case.source));
-    problems.extend(super::size::check(&case.source).err());
+    problems.extend(names::unbound(&case.source()));
+    problems.extend(super::size::check(&case.source()).err());
     problems
 }
 
 impl Program {
-    /// What would keep its steps from being loaded, if it was built or edited and then saved.
+    /// The problems that would keep this program from being loaded again, if it was saved as a case file.
     pub fn problems(&self) -> Vec<Problem> {
         let mut problems = names::unbound(&self.file());
         let mut steps = Checker { pointer: "/steps".to_owned(), problems: &mut problems };

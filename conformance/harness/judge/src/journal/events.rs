@@ -1,11 +1,11 @@
 //! Collects the calls of a journal that explain a finding. `Journal::result` attaches them to the finding as a
-//! [`Told`], from which reports print the [failure report](lookback_reporting::failure_report) of the failure.
+//! [`Context`], from which reports print the [failure report](lookback_reporting::failure_report) of the failure.
 //!
 //! This module finds the failing call, and `relevance` and `feeds` the earlier ones that it depends on. A failure
 //! report shows only the writes of one wrong item. All writes are kept here nevertheless, because the code that reports
 //! the finding may later pick another of its wrong items as the example.
 //!
-//! An [`TimelineEntry`] is a request, an upload to S3 or a restart. A *change* is an entry that is no read, and so may
+//! A [`TimelineEntry`] is a request, an upload to S3 or a restart. A *change* is an entry that is no read, and so may
 //! have changed the service.
 
 use std::cell::LazyCell;
@@ -16,7 +16,7 @@ use lookback_case_format::case::fault::Fault;
 use lookback_case_format::program::Program;
 use lookback_client::Caller;
 use lookback_client::Operation::{self, CreateTable, DeleteBackup, ListBackups};
-use lookback_findings::failure_report::{Earlier, EarlierCause, Last, ReportCalls, ReportItem, ReportWrite, Told};
+use lookback_findings::failure_report::{Earlier, EarlierCause, Last, ReportCalls, ReportItem, ReportWrite, Context};
 use lookback_findings::finding::{Finding, Got, StepId, StepKind, Tier, Wanted, reads_items};
 use lookback_findings::json::{Json, elements};
 use lookback_reporting::failure_report::Event;
@@ -87,7 +87,7 @@ fn told_of(
     finding: &Finding,
     quoted_request: Option<&str>,
     unfiltered_max: usize,
-) -> Option<Told> {
+) -> Option<Context> {
     let position = position_of_failing_call(&timeline.entries, finding, quoted_request)?;
     // If a table is missing because its creation was rejected, the failure report ends with that rejection instead.
     let failed_creation = position_of_failed_creation(finding, timeline.entries.get(..=position)?);
@@ -129,12 +129,12 @@ fn told_of(
         }),
         None => deleted_backup(finding, failing, &changes),
     };
-    Some(Told::new(calls, cause, timeline.clock.clone(), finding))
+    Some(Context::new(calls, cause, timeline.clock.clone(), finding))
 }
 
 /// Which of the earlier calls explain a failing one.
 struct Choice {
-    /// Without it, all changes are relevant.
+    /// `None` if all changes are relevant.
     relevance: Option<Relevance>,
     /// The positions of the steps whose responses have fed the failing call, or a relevant one.
     feeding_steps: BTreeSet<usize>,
@@ -187,7 +187,7 @@ impl Choice {
         if entry.is_read() {
             let is_last = next.is_none_or(|it| it.step != entry.step);
             let position = entry.step.index;
-            // A failure report calls that by the name of its table anyway.
+            // A failure report prints a table's ARN as the table's name, so the read that returned it adds nothing.
             let is_arn_of_table = matches!(entry.bound[..], [(it, _)] if it.ends_with("/TableArn"));
             return is_last && !is_arn_of_table && position.is_some_and(|it| self.feeding_steps.contains(&it));
         }

@@ -1,5 +1,5 @@
-//! A case as the state file carries it. The file is rewritten at every change, so the case is gzipped, and then in
-//! Base64.
+//! Packs the copy of a case that the state file of `--resume` holds. The file is rewritten at every change, so the copy
+//! is kept small: gzipped, and then encoded in Base64.
 
 use std::io::{self, Write as _};
 
@@ -10,7 +10,7 @@ use lookback_case_format::case::Case;
 
 pub(super) fn pack(case: &Case) -> io::Result<String> {
     let mut packed = GzEncoder::new(Vec::new(), Compression::default());
-    packed.write_all(case.source.to_string().as_bytes())?;
+    packed.write_all(case.source().to_string().as_bytes())?;
     Ok(BASE64_STANDARD.encode(packed.finish()?))
 }
 

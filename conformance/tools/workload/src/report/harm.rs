@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use lookback_checker::verdict::{Rule, Violation};
 use lookback_reporting::failure_report::{FailureReport, plain};
-use lookback_verdict::failure_report::{Teller, capitalised, failure, title_of};
+use lookback_verdict::failure_report::{ReportWriter, capitalised, failure, title_of};
 
 use super::Report;
 use crate::artefact::{Notes, UNLISTED_SYSTEM_BACKUP};
@@ -53,15 +53,15 @@ impl Report {
         first.filter(|_| self.worst_outside_history().is_none())
     }
 
-    pub(super) fn teller(&self) -> Teller<'_> {
-        Teller::new(&self.recorded.history, &self.verdict, &self.contract)
+    pub(super) fn teller(&self) -> ReportWriter<'_> {
+        ReportWriter::new(&self.recorded.history, &self.verdict, &self.contract)
     }
 
     /// The violations of the history, and the failures that the run has noticed itself, the most harmful first.
     pub fn failure_reports(&self) -> Vec<FailureReport> {
         let mut failure_reports = self.teller().failure_reports();
         let mut noticed = self.failures_outside_history().into_iter();
-        // These have only a title, so all but the worst come after the failure reports with calls.
+        // Failures outside the history have only a title, so all but the worst go after the reports that show calls.
         if self.worst_outside_history().is_some()
             && let Some(worst) = noticed.next()
         {
@@ -93,7 +93,7 @@ impl Report {
     }
 
     /// An outage or a lost table, or else the most frequent failure of a backup, restore, export or read, unless the
-    /// history shows wrong data. A failure is at least noticed.
+    /// history shows wrong data. Wrong data ranks higher, because a user at least notices a failure.
     pub(super) fn worst_outside_history(&self) -> Option<String> {
         if let Some(outage) = &self.outage {
             return Some(format!("The run ended early: {}", outage.kind));

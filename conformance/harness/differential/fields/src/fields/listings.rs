@@ -1,6 +1,10 @@
-//! Compares the entries of a listing. Other clients and unanswered requests add entries, so only the known ones count.
+//! Compares a page of ListBackups, ListExports or ListImports with the reference model's listing: the fields of each
+//! entry, missing and extra entries, and the size of the page.
+//!
+//! Other clients and unanswered requests may add entries, so an entry counts only if it can be matched with a backup or
+//! job of the model.
 
-use lookback_client::Operation::{ListExports, ListImports};
+use lookback_client::Operation::{self, DescribeBackup, DescribeExport, DescribeImport, ListExports, ListImports};
 use lookback_findings::finding::Finding;
 use lookback_findings::json::Json;
 use lookback_findings::verdict::check_log::NotCompared::{self, UnknownToModel};
@@ -23,7 +27,7 @@ const LIMITS: [&str; 3] = ["Limit", "MaxResults", "PageSize"];
 struct Page<'p> {
     call: DescribedCall<'p>,
     section: &'static Section,
-    /// The row of the list of entries.
+    /// The row of `corpus/api/fields.txt` for the list of entries.
     row: &'static KnowledgeRow,
     entries: &'p [Value],
     /// The field of an entry that has its ARN.
@@ -31,7 +35,7 @@ struct Page<'p> {
     /// The field of a response that says where the next page starts, and the field of a request that takes it.
     cursor_field: &'static str,
     start_field: &'static str,
-    /// The rule that limits its size.
+    /// The id of the rule that limits the size of a page.
     size_clause: &'static str,
 }
 
@@ -53,11 +57,15 @@ impl<'p> Page<'p> {
     }
 
     /// The operation that describes an entry.
-    fn describing_operation(&self) -> String {
-        format!("Describe{}", self.arn_field.trim_end_matches("Arn"))
+    fn describing_operation(&self) -> Operation {
+        match self.call.operation {
+            ListExports => DescribeExport,
+            ListImports => DescribeImport,
+            _ => DescribeBackup,
+        }
     }
 
-    /// The model and the service do not give a backup quite the same time, so such a filter may select others.
+    /// The model and the service give a backup slightly different times, so a time filter may select different backups.
     fn has_time_filter(&self) -> bool {
         let bounds = ["TimeRangeLowerBound", "TimeRangeUpperBound"];
         bounds.iter().any(|it| self.call.input.get(it).is_some())
@@ -76,14 +84,14 @@ impl<'p> Page<'p> {
 }
 
 impl Shadow {
-    /// All that the model lists.
+    /// The entries of all pages that the model returns for the same request.
     async fn entries_of_model(&self, page: &Page<'_>) -> Option<Vec<Value>> {
-        let mut input = page.call.input.clone();
+        let mut input = self.with_model_arns(page.call.input)?;
         let is_paging = |name: &str| LIMITS.contains(&name) || name == page.start_field;
         input.as_object_mut()?.retain(|name, _| !is_paging(name));
         let mut entries = Vec::new();
         loop {
-            let response = self.ask(page.call.operation, &input).await?;
+            let response = self.ask_with_model_arns(page.call.operation, &input).await?;
             entries.extend_from_slice(response.list(page.row.path));
             match response.text(page.cursor_field) {
                 Some(next) => input.set(page.start_field, next),
@@ -92,7 +100,8 @@ impl Shadow {
         }
     }
 
-    /// No response announces a SYSTEM backup, so it is paired with the model's if each has just one that is new.
+    /// Matches a new SYSTEM backup of the model with the service's. No earlier response has its ARN, so this works only
+    /// if each listing has exactly one that is new.
     fn new_system_backup<'e>(&self, models: &'e [Value], shown: &'e [Value]) -> Option<(&'e Value, &'e Value)> {
         let only = |entries: &'e [Value], is_known: &dyn Fn(&str) -> bool| {
             let is_new = |it: &&Value| it.is("BackupType", "SYSTEM") && arn_of(it).is_some_and(|it| !is_known(it));
@@ -102,7 +111,8 @@ impl Shadow {
         only(models, &|it| self.memory.arn(it).is_some()).zip(only(shown, &|it| self.memory.arns.contains_key(it)))
     }
 
-    /// The rule by which the jobs of one table are listed, if this one is of a table that has since been deleted.
+    /// The rule to cite for a wrongly listed or missing job, if the listing is for one table and the job belongs to a
+    /// deleted table of that name.
     async fn clause_of_earlier_table(&self, page: &Page<'_>, arn: &str) -> Option<&'static str> {
         let clause = match page.call.operation {
             ListExports => "EXPORT-API-016",
@@ -111,7 +121,7 @@ impl Shadow {
         };
         let listed_table = page.call.input.text("TableArn")?;
         let input = json!({ page.arn_field: arn });
-        let response = self.ask((&page.describing_operation()).into(), &input).await?;
+        let response = self.ask_with_model_arns(page.describing_operation(), &input).await?;
         let job = description(&response);
         let table = self.describe_table(listed_table).await;
         let is_earlier = job.is("TableArn", listed_table) && job.get("TableId") != table.get("TableId");
@@ -155,8 +165,8 @@ impl Shadow {
         Ok(found)
     }
 
-    /// Compares the fields of each entry that the model lists too. Returns the model's ARNs of those that must not be
-    /// listed.
+    /// Compares the fields of each entry that the model lists too. Returns the model's ARNs of the entries that the
+    /// service should not have listed.
     async fn compare_entries(
         &mut self,
         page: &Page<'_>,
@@ -203,10 +213,11 @@ impl Shadow {
         Ok(extra)
     }
 
-    /// Whether the model has lost an entry that nobody has deleted. The service may list it a little longer.
+    /// Whether an entry has expired in the model: it is gone, although nobody has deleted it. The service may list it a
+    /// little longer.
     async fn has_expired(&self, page: &Page<'_>, arn: &str) -> bool {
         let input = json!({ page.arn_field: arn });
-        !self.deleted.contains(arn) && self.ask((&page.describing_operation()).into(), &input).await.is_none()
+        !self.deleted.contains(arn) && self.ask_with_model_arns(page.describing_operation(), &input).await.is_none()
     }
 
     /// Adds a finding about the list as a whole.

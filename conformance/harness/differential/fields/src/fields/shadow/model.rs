@@ -1,4 +1,5 @@
-//! Makes the second reference model, and talks to it.
+//! Creates the reference model that follows the service during a test, and sends requests to it. The service's ARNs in
+//! a request are replaced by the model's.
 
 use std::time::Duration;
 
@@ -37,15 +38,26 @@ impl Shadow {
         model.now().await.ok()
     }
 
-    /// The model's response to a request that was meant for the service, unless it rejects that.
+    /// The model's response to a request that was meant for the service. `None` if the model rejects the request.
     pub(in crate::fields) async fn ask(&self, operation: Operation, input: &Value) -> Option<Value> {
+        self.ask_with_model_arns(operation, &self.with_model_arns(input)?).await
+    }
+
+    /// An input with the model's ARNs in the place of the service's. `None` if it is no object.
+    pub(in crate::fields) fn with_model_arns(&self, input: &Value) -> Option<Value> {
         let mut input = input.clone();
         for value in input.as_object_mut()?.values_mut() {
             if let Some(arn) = value.as_str().and_then(|it| self.memory.arns.get(it)) {
                 *value = arn.as_str().into();
             }
         }
-        let request = Request::of(operation, &input);
+        Some(input)
+    }
+
+    /// Like [`Self::ask`], for an input that has the model's ARNs already. They must not be replaced again, because the
+    /// service may use one of them for another job.
+    pub(in crate::fields) async fn ask_with_model_arns(&self, operation: Operation, input: &Value) -> Option<Value> {
+        let request = Request::of(operation, input);
         let answer = self.model.as_ref()?.call(&request).await;
         let answer = answer.ok().map(Answer::new).filter(Answer::is_ok)?;
         Some(answer.json.unwrap_or_default())
@@ -63,7 +75,8 @@ impl Shadow {
         serde_json::from_slice(&object.ok()?.bytes).ok()
     }
 
-    /// Makes the model, which needs the ARN of the first table, and gives it the objects that a request imports.
+    /// Prepares the model for a change. The first change creates the model, in the account and region of the first
+    /// table's ARN. Before an import, the model gets the S3 objects to read.
     pub(super) async fn equip(
         &mut self,
         service: &dyn LiveService,
