@@ -74,7 +74,8 @@ fn every_recorded_aws_observation_is_cited_by_a_case_or_exempted() {
 fn every_operation_that_takes_the_arn_of_a_table_is_sent_one() {
     let api: serde_json::Value = serde_json::from_str(&page("corpus/api/shapes.json")).unwrap();
     let corpus = corpus();
-    let steps = corpus.cases.iter().filter_map(|it| it.source["steps"].as_array());
+    let files = Vec::from_iter(corpus.cases.iter().map(|it| it.source()));
+    let steps = files.iter().filter_map(|it| it["steps"].as_array());
     let names_arn = |it: &&serde_json::Value| it["in"]["TableName"].as_str().is_some_and(|it| it.contains("arn"));
     let sent = Vec::from_iter(steps.flatten().filter(names_arn));
     let operations = api["operations"].as_object().unwrap().iter();

@@ -120,7 +120,7 @@ fn only_loading_saving_and_checksums_read_the_json_of_a_case() {
         "explore/src/save/entry.rs",
         "explore/src/save/case_file.rs",
         "explore/src/shrink/assertion.rs",
-        "sequence/src/literal.rs",
+        "check/src/explain.rs",
     ];
     let root = conformance();
     let reads = |code: &str| {

@@ -66,12 +66,7 @@ fn slips_of_the_log() -> Vec<Slip> {
         }))
     });
     vec![
-        (
-            loses_padded_keys,
-            "data-pitr/story-keys",
-            PointInTime,
-            "2 items are wrong",
-        ),
+        (loses_padded_keys, "data-pitr/story-keys", PointInTime, "2 items are wrong"),
         (keeps_attributes, "data-incremental/story-keys", Incremental, r#"those that have "strip" in"#),
         (ends_at_update, "data-pitr/story-changes", PointInTime, r#""backfill" or"#),
         (ends_at_capacity, "data-pitr/story-changes", PointInTime, "5 items are wrong"),
@@ -177,8 +172,7 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
             let result = control::judge(&mutant, &[control::case(corpus, id)]).remove(0);
             let summary = control::summary(&result);
             assert_eq!(control::blamed_paths(&result), [path].into(), "{summary}");
-            let whys =
-                control::findings(&result).into_iter().filter_map(words::insight);
+            let whys = control::findings(&result).into_iter().filter_map(words::insight);
             let whys = Vec::from_iter(whys);
             assert!(whys.first().is_some_and(|it| it.contains(why)), "{whys:?}: {summary}");
         })

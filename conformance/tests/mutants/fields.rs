@@ -344,7 +344,7 @@ async fn is_found_and_checked(defect: Mutant, title: &str) {
 /// Nothing is reported of a service that is slow, late and approximate wherever it may be.
 async fn any_legal_service_passes() {
     let drawn = case_of(&ProgramPlan::new(7, 1, true).script(), ID);
-    let calls = drawn.source.to_string();
+    let calls = drawn.source().to_string();
     for operation in ["DescribeContinuousBackups", "ListExports", "ListImports"] {
         assert!(calls.contains(operation), "{operation}");
     }
@@ -383,7 +383,7 @@ async fn an_unusual_service_passes() {
 /// No record says how soon a backup has new settings, what invalid CSV counts as, or that a manifest ends with its
 /// export.
 async fn what_has_no_evidence_passes() {
-    let mut source = program().source;
+    let mut source = program().source().into_owned();
     let steps = source["steps"].as_array_mut().unwrap();
     let update = steps.iter().position(|it| it["call"] == "UpdateTable").unwrap();
     let backup = json!({ "call": "CreateBackup", "in": { "TableName": "${case}-t", "BackupName": "early" }, "bind": { "early": "/BackupDetails/BackupArn" } });

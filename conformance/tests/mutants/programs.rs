@@ -265,7 +265,7 @@ fn a_service_may_reject_several_gzip_members() {
 
 /// Only the definition of the right table says what the index of the copy has to hold.
 fn a_system_backup_is_not_of_a_table_in_another_account() {
-    let mut file = case_of(&Feature::SystemIndexes.script(true), "").source;
+    let mut file = case_of(&Feature::SystemIndexes.script(true), "").source().into_owned();
     let steps = file["steps"].as_array_mut().unwrap();
     let deletion = steps.iter().position(|it| it["call"] == "DeleteTable").unwrap();
     let mut abroad = Vec::new();

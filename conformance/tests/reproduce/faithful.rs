@@ -158,7 +158,7 @@ async fn an_edit_that_makes_a_race_rare_is_not_kept() {
     let mut slow = add.clone();
     slow["in"]["ReturnValues"] = json!("ALL_NEW");
     let sum = json!({ "items": "${t}", "are": [{ "pk": { "S": "a" }, "v": { "N": "2" } }] });
-    let mut file = own(vec![add, slow, sum]).source;
+    let mut file = own(vec![add, slow, sum]).source().into_owned();
     file["together"] = json!({ "0": 1 });
     let case = load::parse("file/own", "own.json", &file.to_string()).unwrap();
     let failure = failure(&case, ADDS_ITEM).await;
@@ -183,7 +183,7 @@ async fn a_race_repeats_and_keeps_only_writes_whose_order_does_not_matter() {
     let input = json!({ "TableName": "${t}", "Key": key, "UpdateExpression": "ADD v :v", "ExpressionAttributeValues": { ":v": { "N": "1" } } });
     let add = json!({ "call": "UpdateItem", "in": input });
     let sum = json!({ "items": "${t}", "are": [{ "pk": { "S": "a" }, "v": { "N": "2" } }] });
-    let mut file = own(vec![add.clone(), add, sum]).source;
+    let mut file = own(vec![add.clone(), add, sum]).source().into_owned();
     file["together"] = json!({ "0": 1 });
     let case = load::parse("file/own", "own.json", &file.to_string()).unwrap();
     let failure = failure(&case, ADDS_ITEM).await;

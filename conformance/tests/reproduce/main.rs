@@ -197,7 +197,8 @@ async fn a_shrunk_race_passes_whichever_client_wins() {
         json!({ "call": "GetItem", "in": key, "bind": { "winner": "/Item/v/S" } }),
         json!({ "items": "${t}", "are": [item("${winner}")] }),
     ])
-    .source;
+    .source()
+    .into_owned();
     file["together"] = json!({ "0": 1 });
     let case = load::parse("file/own", "own.json", &file.to_string()).unwrap();
     let calls =

@@ -25,6 +25,7 @@ use lookback_case_format::corpus::Corpus;
 use lookback_case_format::program::{Action, flattened};
 use lookback_client::Operation::{CreateTable, PutItem};
 use lookback_command::CommandError;
+use lookback_findings::json::Json as _;
 use lookback_runner::run::{generated_objects, relies_on_transient_status};
 use serde_json::{Map, Value};
 

@@ -24,11 +24,11 @@ pub mod judge;
 // Reduces a failing program to the steps that the failure needs.
 pub mod shrink;
 
-// Writes a failure as a case and as a pytest file.
-pub mod save;
-
 // Turns the results into text, JSON and JUnit.
 pub mod report;
+
+// Writes a failure as a case and as a pytest file.
+pub mod save;
 
 // Compares two builds of the service, and decides what has got worse; or two services, and where they differ.
 pub mod baseline;

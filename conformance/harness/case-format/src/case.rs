@@ -110,6 +110,14 @@ impl Case {
         Cow::Owned(file)
     }
 
+    /// This case with the tables, the steps and the file of another one.
+    pub fn with_steps_of(mut self, other: Self) -> Self {
+        self.file = Some(other.source().into_owned());
+        self.program.tables = other.program.tables;
+        self.program.steps = other.program.steps;
+        self
+    }
+
     /// Makes the case match no stored checksum.
     pub fn forget_source(&mut self) {
         self.file = Some(Value::Null);
@@ -153,7 +161,6 @@ impl Case {
     pub fn is_slow(&self) -> bool {
         self.is_slow
     }
-
 }
 
 /// How the ids of a user's own cases begin.

@@ -28,8 +28,8 @@ pub use clock::ReportClock;
 pub use file::S3File;
 pub use sides::{expected, got};
 pub use title::{title, title_of_earlier_cause, wrong_items};
-pub use told::EarlierCause;
 pub use told::Context;
+pub use told::EarlierCause;
 
 /// How many of the last lines that a service has printed are shown. Two suffice for the end of a traceback: the place
 /// and the message.

@@ -58,11 +58,7 @@ struct Speller<'c> {
 /// comparison, by key, by Query and through indexes, are steps of it. `None` if the case cannot be spelled out.
 pub fn spelled_out(case: &Case) -> Option<Case> {
     let plain = sequence(case, None)?.case()?;
-    let mut spelled = case.clone();
-    spelled.tables.clone_from(&plain.tables);
-    spelled.steps.clone_from(&plain.steps);
-    spelled.source = plain.source;
-    Some(spelled)
+    Some(case.clone().with_steps_of(plain))
 }
 
 /// Expands a case. If `last` is the index of one of its steps, the sequence ends with that step, and only that step

@@ -296,7 +296,8 @@ pub fn all(corpus: &'static Corpus) -> Vec<Source> {
     });
     let seeds = SIMULATED_SEEDS.map(Program::of_simulation);
     sources.extend([
-        Source::measured("machine", "the recovery programs of `explore --seed 7`", recovery_programs(run, corpus)).random(),
+        Source::measured("machine", "the recovery programs of `explore --seed 7`", recovery_programs(run, corpus))
+            .random(),
         Source::measured("items", "the item programs of `explore --seed 7`", items).random(),
         Source::measured("simulation", "the seeds of a plain `simulate`", seeds).random(),
     ]);

@@ -151,7 +151,7 @@ async fn assert_none_fails(is_chosen: impl Fn(&Case) -> bool) {
 
 #[tokio::test(start_paused = true)]
 async fn check_outwaits_the_slowest_indexes() {
-    assert_none_fails(|it| it.source.to_string().contains("GlobalSecondaryIndexUpdates") && !it.has_generated_data())
+    assert_none_fails(|it| it.source().to_string().contains("GlobalSecondaryIndexUpdates") && !it.has_generated_data())
         .await;
 }
 

@@ -129,7 +129,12 @@ fn only_writes_within_61_seconds_of_a_backup_may_or_may_not_be_in_it() {
 
 #[test]
 fn shrinking_reduces_steps_data_indexes_and_waits() {
-    let restores_a_time = |program: &Program| program.steps().iter().any(|it| matches!(it, Step::RestoreToTime { .. }));
+    let restores_a_time = |program: &Program| {
+        let mut state = State::default();
+        program.steps().iter().any(|step| {
+            state.apply(step) == Some(Prediction::Succeeds) && matches!(step, Step::RestoreToTime { mark: Some(_), .. })
+        })
+    };
     let mut programs = (0..).map(|number| Programs::default().draw(1, number));
     let mut program = programs.find(restores_a_time).unwrap();
     while let Some(simpler) = program.simplifications().into_iter().find(restores_a_time) {

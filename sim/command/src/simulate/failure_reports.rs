@@ -10,7 +10,7 @@ use lookback_reporting::failure_report::{self, Event, FailureReport, plain};
 use lookback_sim::recovery::FaultKind;
 use lookback_sim::time::EPOCH_US;
 use lookback_sim::{Finding, Report, recovery};
-use lookback_verdict::failure_report::{Teller, failure};
+use lookback_verdict::failure_report::{ReportWriter, failure};
 
 use super::systems::AnyPlan;
 
@@ -64,8 +64,8 @@ pub fn of_report(report: &Report, contract: &Contract) -> Vec<FailureReport> {
     if report.is_good() {
         return Vec::new();
     }
-    let teller = Teller::new(&report.history, &report.verdict, contract).starting_at(EPOCH_US);
-    let mut failure_reports = teller.failure_reports();
+    let writer = ReportWriter::new(&report.history, &report.verdict, contract).starting_at(EPOCH_US);
+    let mut failure_reports = writer.failure_reports();
     for failure_report in &mut failure_reports {
         add_faults(failure_report, report, None);
     }
@@ -76,7 +76,7 @@ pub fn of_report(report: &Report, contract: &Contract) -> Vec<FailureReport> {
         }
         if exact.is_empty() {
             let mut failure_report = failure(broken.promise);
-            failure_report.events = teller.calls_about(&broken.subject);
+            failure_report.events = writer.calls_about(&broken.subject);
             failure_report.events.retain(|it| it.at_s <= seconds(broken.at_us) as u64);
             if let (true, Some((at_us, operation, input))) = (failure_report.events.is_empty(), &broken.origin) {
                 failure_report.events.push(Event::new(seconds(*at_us), operation, &plain::request_text(input)));
@@ -159,5 +159,5 @@ fn without_tolerance(report: &Report, contract: &Contract) -> Vec<FailureReport>
         promise.band_us = promise.sure_us.unwrap_or(promise.band_us);
     }
     let verdict = judge(&report.history, &exact, &Options::default());
-    Teller::new(&report.history, &verdict, &exact).starting_at(EPOCH_US).failure_reports()
+    ReportWriter::new(&report.history, &verdict, &exact).starting_at(EPOCH_US).failure_reports()
 }

@@ -104,8 +104,8 @@ pub struct CheckArgs {
     pub profile: Profile,
     /// List the broken rules of one recovery path; with a baseline, gate it
     ///
-    /// The paths are backup, point-in-time, system-backup, export, incremental and import. --verbose prints the failure report of
-    /// every defect. With another profile than gate, or with --filter, the option only selects cases.
+    /// The paths are backup, point-in-time, system-backup, export, incremental and import. --verbose prints the failure
+    /// report of every defect. With another profile than gate, or with --filter, the option only selects cases.
     #[arg(long, value_name = "NAME", value_parser = super::cases::path_parser(), hide_possible_values = true)]
     pub path: Option<RecoveryPath>,
     /// Without a baseline: fail only where a verdict differs from those in this file (docs/ci.md)

@@ -1,8 +1,8 @@
 //! What a finding keeps of the run's *journal* (its log of events), so that its failure report can be printed later.
 //!
-//! `journal::events` attaches a [`Context`] to a finding, and `failure_report::events` asks it for the *events*, the calls
-//! that a report prints. These depend on which wrong item the report takes as its example, and that may change after
-//! the run. So the calls themselves are kept, unless they are too large.
+//! `journal::events` attaches a [`Context`] to a finding, and `failure_report::events` asks it for the *events*, the
+//! calls that a report prints. These depend on which wrong item the report takes as its example, and that may change
+//! after the run. So the calls themselves are kept, unless they are too large.
 
 use lookback_client::Operation;
 use lookback_reporting::failure_report::Event;

@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use lookback_findings::finding::Findings;
 use lookback_findings::verdict::check_log::{CheckId, CheckLog, LoggedJob, RunEnding};
 
-use super::{Fact, Journal, Sender, Stop, FindingRole};
+use super::{Fact, FindingRole, Journal, Sender, Stop};
 
 impl Journal {
     pub(super) fn check_log(&self) -> CheckLog {

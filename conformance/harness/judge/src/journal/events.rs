@@ -16,7 +16,7 @@ use lookback_case_format::case::fault::Fault;
 use lookback_case_format::program::Program;
 use lookback_client::Caller;
 use lookback_client::Operation::{self, CreateTable, DeleteBackup, ListBackups};
-use lookback_findings::failure_report::{Earlier, EarlierCause, Last, ReportCalls, ReportItem, ReportWrite, Context};
+use lookback_findings::failure_report::{Context, Earlier, EarlierCause, Last, ReportCalls, ReportItem, ReportWrite};
 use lookback_findings::finding::{Finding, Got, StepId, StepKind, Tier, Wanted, reads_items};
 use lookback_findings::json::{Json, elements};
 use lookback_reporting::failure_report::Event;

@@ -28,7 +28,7 @@ use lookback_findings::words;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{Fact, Gap, Journal, Stop, FindingRole};
+use super::{Fact, FindingRole, Gap, Journal, Stop};
 use crate::stored::{Failure, finding_of};
 
 /// The operations that set up a table, and are no part of any recovery path.

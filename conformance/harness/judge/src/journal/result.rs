@@ -17,7 +17,7 @@ use lookback_findings::words::summary;
 use serde_json::Value;
 
 use super::mismatches::Mismatches;
-use super::{Fact, Journal, Stop, FindingRole, assertions};
+use super::{Fact, FindingRole, Journal, Stop, assertions};
 
 impl Journal {
     /// The verdict is `Pending` unless the last entry of the journal is `Fact::Ended`.

@@ -45,7 +45,8 @@ fn pattern(expected: &[&str], wrong: &[&str]) -> KeyPattern {
     let rounds = BTreeSet::from_iter(wrong.iter().filter_map(|key| key.split('/').next()));
     let candidates = common.into_iter().map(|word| BTreeSet::from([word])).chain([rounds]);
     let counted = candidates.map(|words| (right.iter().filter(|it| !it.is_disjoint(&words)).count(), words));
-    let telling = counted.filter(|(right_count, words)| count >= KEYS_PER_WORD_MIN * words.len() && *right_count < count);
+    let telling =
+        counted.filter(|(right_count, words)| count >= KEYS_PER_WORD_MIN * words.len() && *right_count < count);
     let Some((right_count, words)) = telling.min() else {
         let sentence = if count == 1 { "1 item is wrong".to_owned() } else { format!("{count} items are wrong") };
         return KeyPattern { sentence, names_cause: false };

@@ -6,11 +6,11 @@
 
 use std::ops::RangeInclusive;
 
-use lookback_client::Input;
 use lookback_case_format::case::PagesStep;
 use lookback_case_format::case::fault::{Fault, Load};
 use lookback_case_format::program::{Action, Call, Restart};
 use lookback_client::Access;
+use lookback_client::Input;
 use lookback_client::ledger::created_table_pointer;
 use lookback_findings::json::Json;
 use serde_json::Value;

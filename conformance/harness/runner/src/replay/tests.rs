@@ -78,7 +78,7 @@ async fn a_changed_case_is_judged_by_the_one_in_the_recording() {
         for (word, verdict) in [("right", Verdict::Pass), ("wrong", Verdict::Fail)] {
             let result = replay(&format!("{before}{word}{after}"), &changed).await;
             assert_eq!((result.results[0].verdict, result.unrecorded), (verdict, 0));
-            assert_eq!(result.carried[0].source, case(CASE).source);
+            assert_eq!(result.carried[0].source(), case(CASE).source());
             assert!(result.text.contains("the case in the recording: g/n"));
         }
     }

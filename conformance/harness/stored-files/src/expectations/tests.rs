@@ -157,8 +157,8 @@ fn a_run_without_a_verdict_keeps_the_entry_of_a_changed_case() {
     let mut file = Expectations::default();
     update(&mut file, run("a/b", Verdict::Pass));
     let before = file.clone();
-    let mut cases = [case("a/b")];
-    cases[0].source["steps"][0]["call"] = "ListBackups".into();
+    let changed = case("a/b").source().to_string().replace("ListTables", "ListBackups");
+    let cases = [load::parse("a/b", "a/b", &changed).unwrap()];
     let runs = [run("a/b", Verdict::Pending)];
     file.record(&runs, &cases, &Case::ids(&cases), "lb-r1", "2026-01-02");
     assert_eq!(file, before);

@@ -197,7 +197,7 @@ mod tests {
         let saved = hash(&case("one", "ListTables"));
         assert!(is_unchanged(&case("another", "ListTables"), &saved));
         assert!(!is_unchanged(&case("one", "ListBackups"), &saved));
-        let version_1_hash = checksum(&case("one", "ListTables").source);
+        let version_1_hash = checksum(&case("one", "ListTables").source());
         assert!(is_unchanged(&case("one", "ListTables"), &version_1_hash));
     }
 }

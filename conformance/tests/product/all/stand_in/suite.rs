@@ -233,7 +233,7 @@ async fn all_short_cases_run_within_the_policy_and_their_recordings_replay() {
             let shared_target = target.clone();
             let run = judge_many(move || shared_target.clone(), case, 1, &options, |_| {}).await.unwrap().remove(0);
             // A case that polls for up to a day may time out before it reaches the state that it tests.
-            let polls_for_a_day = case[0].source.to_string().contains("within a day");
+            let polls_for_a_day = case[0].source().to_string().contains("within a day");
             let is_acceptable =
                 matches!(run.verdict, Verdict::Pass | Verdict::Unspecified) || (run.is_not_shown() && polls_for_a_day);
             if !is_acceptable {

@@ -1,5 +1,6 @@
 //! Tests what turns a gate red, with expectations that say which cases ran and with those of earlier releases.
 
+use lookback_case_format::case::{Case, load};
 use lookback_check::report::table::Column;
 use lookback_check::report::terminal::Layout;
 use lookback_findings::finding::Tier;
@@ -13,6 +14,12 @@ use super::{ADD_ITEM, DROP_ALL_ITEMS, RESTORE_CASE, remove_member};
 
 fn status(runs: &[CaseResult], known: &Expectations) -> u8 {
     report(runs, Some(known), Tier::Wording).exit_status()
+}
+
+fn edited_case(case: &Case, edit: fn(&mut serde_json::Value)) -> Case {
+    let mut file = case.source().into_owned();
+    edit(&mut file);
+    load::of_file(&case.id, file).unwrap()
 }
 
 /// The file as an earlier release would have written it.
@@ -75,15 +82,13 @@ async fn only_a_case_that_is_newer_than_the_file_and_loses_nothing_may_fail() {
     let other = run(&[], "wire/unknown-operation").await;
     let written_by = |release: &[_], runs: &[CaseResult]| {
         let mut known = Expectations::default();
-        known.record(runs, release, &lookback_case_format::case::Case::ids(release), "unused", "2026-01-01");
+        known.record(runs, release, &Case::ids(release), "unused", "2026-01-01");
         known
     };
     let edited = |edit: fn(&mut serde_json::Value)| {
         let mut cases = CORPUS.cases.clone();
         let case = cases.iter_mut().find(|it| it.id == ID).unwrap();
-        let mut file = case.source().into_owned();
-        edit(&mut file);
-        *case = lookback_case_format::case::load::of_file(ID, file).unwrap();
+        *case = edited_case(case, edit);
         written_by(&cases, &passed)
     };
     let mut earlier_cases = CORPUS.cases.clone();
@@ -174,7 +179,7 @@ async fn the_known_failure_of_an_improved_case_hides_no_further_difference() {
     let no_status: Defect = |_, body| remove_member(body, "/TableDescription", "TableStatus");
     let (before, worse) = (run(&[no_summary], ID).await, run(&[no_summary, no_status], ID).await);
     let mut earlier = CORPUS.part(|it| it.id == ID);
-    earlier.cases[0].source["steps"][0]["within_s"] = json!(1);
+    earlier.cases[0] = edited_case(&earlier.cases[0], |it| it["steps"][0]["within_s"] = json!(1));
     let mut known = Expectations::default();
     known.record(&before, &earlier.cases, &CORPUS.ids(), "unused", "2026-01-01");
     assert_eq!([&before, &worse].map(|it| status(it, &known)), [0, 3]);

@@ -14,9 +14,9 @@ use std::time::Duration;
 
 use futures::future::{join, maybe_done, select};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use lookback_findings::sync::lock;
 use lookback_case_format::case::Case;
 use lookback_findings::finding::{Findings, RecoveryPath};
+use lookback_findings::sync::lock;
 use lookback_findings::verdict::reason::ReasonKind;
 use lookback_generator::{OrdinaryPlan, RateKind};
 use lookback_machine::Feature;
@@ -72,7 +72,14 @@ type Batch = BTreeMap<String, (Arc<Case>, CaseResult)>;
 
 impl Search {
     pub fn new(seed: u64, wait_s_max: Option<i64>) -> Self {
-        Self { seed, wait_s_max, is_on_aws: false, histories_at_once: None, generated: Mutex::default(), planned_count: AtomicUsize::new(0) }
+        Self {
+            seed,
+            wait_s_max,
+            is_on_aws: false,
+            histories_at_once: None,
+            generated: Mutex::default(),
+            planned_count: AtomicUsize::new(0),
+        }
     }
 
     /// Saves memory: generates each history only when one of `jobs` places is free, and

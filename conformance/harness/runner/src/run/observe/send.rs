@@ -10,7 +10,7 @@ use lookback_client::{RawAnswer, Request, Unreachable};
 use lookback_findings::finding::{Finding, Findings, Got, Place, StepId, Wanted, reads_items};
 use lookback_findings::verdict::reason::{Prerequisite, ReasonKind};
 use lookback_judge::journal::wire::{Received, RecordedRequest};
-use lookback_judge::journal::{Fact, Sender, SentCall, Stop, FindingRole};
+use lookback_judge::journal::{Fact, FindingRole, Sender, SentCall, Stop};
 use serde_json::Value;
 
 use super::detour::waits_for_busy_table;

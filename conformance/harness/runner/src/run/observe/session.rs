@@ -6,7 +6,7 @@ use lookback_client::{Caller, Operation};
 use lookback_differential_fields::fields::FieldComparison;
 use lookback_findings::finding::{Finding, Findings, Got, StepId, Wanted};
 use lookback_findings::verdict::check_log::CheckSubject;
-use lookback_judge::journal::{Fact, Stop, FindingRole};
+use lookback_judge::journal::{Fact, FindingRole, Stop};
 use lookback_judge::judge::insight;
 use lookback_judge::tracker::{State, TableTracker};
 

@@ -28,7 +28,7 @@ use lookback_findings::finding::Blamed;
 use lookback_findings::json::elements;
 use lookback_judge::blame;
 use lookback_judge::blame::trace::BlamedRead;
-use lookback_judge::journal::{Fact, Stop, FindingRole};
+use lookback_judge::journal::{Fact, FindingRole, Stop};
 use lookback_judge::judge::wrong::ComparedItems;
 use lookback_judge::tracker::bystanders::Bystander;
 use lookback_judge::tracker::evidence::TableEvidence;

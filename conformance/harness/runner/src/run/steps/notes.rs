@@ -7,7 +7,7 @@ use lookback_client::Input;
 use lookback_findings::finding::{Finding, Got, Wanted};
 use lookback_findings::json::Json;
 use lookback_findings::verdict::check_log::LoggedExchange;
-use lookback_judge::journal::{Fact, Stop, FindingRole};
+use lookback_judge::journal::{Fact, FindingRole, Stop};
 
 use crate::run::observe::session::Session;
 

@@ -6,7 +6,7 @@ use futures::future::BoxFuture;
 use lookback_case_format::case::{CallStep, WaitStep};
 use lookback_case_format::program::Action;
 use lookback_findings::sync::lock;
-use lookback_judge::journal::{Fact, Stop, FindingRole};
+use lookback_judge::journal::{Fact, FindingRole, Stop};
 use lookback_judge::judge::response;
 use lookback_judge::tracker::evidence::TableEvidence;
 
