@@ -29,7 +29,7 @@ use crate::{Cancel, currency, keys, parts, periods};
 use lookback_command::{CommandError, Shard};
 use run::Run;
 
-/// The inputs and limits of a verification.
+/// The inputs and limits that every verification needs. Optional features are in [`Extras`].
 #[derive(Clone, Debug)]
 pub struct Options {
     /// The location of the export to verify: a folder, an `s3://` URL, or a live table in [`Extras::tables`].
@@ -52,7 +52,7 @@ pub struct Options {
     pub s3: S3,
 }
 
-/// Further inputs of [`verify_with`].
+/// The optional features of [`verify_with`]. The default, which [`verify`] uses, turns all of them off.
 #[derive(Clone, Default)]
 pub struct Extras {
     /// A provider that refreshes the credentials for S3.
@@ -65,9 +65,11 @@ pub struct Extras {
     /// saves the record digests here, without comparing them. A final run without a shard loads and compares all saved
     /// digests.
     pub parts: Option<PathBuf>,
-    /// The file for the put and delete requests that would bring [`Options::against`] to the expected state. It is not
-    /// written from an export with a filter or a projection. If no table's service can rule those out, it is written
-    /// only if it deletes and removes nothing.
+    /// The file for the put and delete requests that would bring [`Options::against`] to the expected state.
+    ///
+    /// An export with a filter or a projection lacks data, which a repair would delete, so such an export is an error.
+    /// Only DescribeExport reveals this. Without its answer or [`Self::is_unfiltered`], the file is written only if it
+    /// deletes no item and removes no attribute.
     pub repair: Option<PathBuf>,
     /// Whether to keep the digests of all differing items, which [`Verified::classify_differences`] needs. Ignored if
     /// `repair` is set.
@@ -126,8 +128,8 @@ pub struct Verified {
 impl Verified {
     /// The instant up to which the exports show their table.
     pub fn last_export_us(&self) -> Option<i64> {
-        let ends = self.inputs.exports.iter().map(|it| it.kind.ends().0);
-        ends.max()
+        let ManifestTime(end_us) = self.inputs.exports.iter().map(|it| it.kind.ends()).max()?;
+        Some(end_us)
     }
 
     /// The TableId in the manifest of the first export.
@@ -178,8 +180,10 @@ pub fn verify_with(
         parts::clear_shard_result(folder, extras.shard)?;
     }
     let findings = Findings::new(options.findings_max);
-    let mut inputs = match (Loader { options, extras, runtime, findings: &findings }).load_all()? {
+    let loaded = Loader { options, extras, runtime, findings: &findings }.load_all()?;
+    let mut inputs = match loaded {
         Ok(inputs) => inputs,
+        // Unusable manifests are a result of the verification, not an error, so the report still lists every export.
         Err(locations) => {
             return Ok(Verified {
                 report: unreadable_report(locations, options.key.as_ref(), findings),
@@ -193,9 +197,11 @@ pub fn verify_with(
     let is_against_export = options.against.is_some() && inputs.last_table.is_none();
     let (relation, mut notes) = periods::sort_and_choose_comparison(&mut inputs, options.against.is_some(), &findings)?;
     let key = keys::resolve(&inputs, options.key.as_ref())?;
+    // Why the exports may not hold their whole table, in which case the repair must not delete anything.
     let mut repair_doubt = None;
     if let Some(path) = &extras.repair {
-        // After a gap nothing is compared, and the report says that no file was written.
+        // There is no relation if there is nothing to compare, or if the periods of the exports have a gap, which also
+        // adds a finding. A gap is no usage error: the report shows it, and says that no file was written.
         let has_gap = relation.is_none() && !findings.is_empty();
         if !has_gap && (key.is_none() || relation != Some(Relation::LaterFull) || inputs.ends_with_incremental_export) {
             return Err(CommandError(
@@ -206,10 +212,12 @@ pub fn verify_with(
         // Fails now rather than after the comparison.
         RepairFile::create(path, None)?;
         if !has_gap {
+            // Fails if an export is known to have a filter or a projection.
             repair_doubt = repair::admit(&inputs, extras, runtime)?;
         }
     }
     if let Some(end_min) = extras.end_min {
+        // `--max-age` asks whether the chain is current. The export of `--against` is no part of the chain.
         let chain = match inputs.exports.split_last() {
             Some((_, chain)) if is_against_export => chain,
             _ => &inputs.exports,
@@ -248,15 +256,17 @@ pub fn verify_with(
 pub fn check_manifests(options: &Options, extras: &Extras, runtime: &Handle) -> Result<(), CommandError> {
     // Only the first defect is reported.
     let findings = Findings::new(1);
-    let inputs = Loader { options, extras, runtime, findings: &findings }.load_all()?;
-    if let Ok(mut inputs) = inputs {
+    let loaded = Loader { options, extras, runtime, findings: &findings }.load_all()?;
+    // If manifests are unusable, `findings` already says why.
+    if let Ok(mut inputs) = loaded {
         if let Some(bare) = inputs.exports.iter().find(|export| export.is_bare()) {
             return Err(CommandError(format!("{} lacks DynamoDB's manifests; give an intact export", bare.location())));
         }
         periods::sort_and_choose_comparison(&mut inputs, options.against.is_some(), &findings)?;
     }
     let remarks = findings.take_remarks();
-    match findings.finish().1.first() {
+    let (_counts, listed) = findings.finish();
+    match listed.first() {
         Some(finding) => Err(CommandError(format!("{}: {}; give an intact export", finding.object, finding.what))),
         None if remarks.is_incomplete => Err(CommandError(Vec::from_iter(remarks.notes).join("; "))),
         None => Ok(()),

@@ -1,9 +1,9 @@
-//! Runs the admin operations of a soak test: backups, restores, exports and table deletions, concurrently with the
-//! load.
+//! Produces the *artefacts* of a soak test: the items that a backup, restore or export returns, as the history records
+//! them. To that end the [`Driver`] runs these admin operations, and table deletions, concurrently with the load.
 //!
-//! The items that each operation returns are recorded in the history as an *artefact*. Failures are counted in
-//! [`Notes`]. An operation is left out if the target (the service under test) *lacks* a capability that it needs: the
-//! user has declared so with `--lacks`, or the target has responded that it does not implement it.
+//! Failures are counted in [`Notes`]. An operation is left out if the target (the service under test) *lacks* a
+//! capability that it needs: the user has declared so with `--lacks`, or the target has responded that it does not
+//! implement it.
 //!
 //! The run tolerates a slow service. It tries a backup, restore or export up to ten times after a throttle, HTTP 5xx or
 //! a lost connection, and a new backup may stay invisible for 60 s, or 10 minutes on a movable clock. It restores
@@ -70,7 +70,7 @@ pub struct Driver {
     prefix: String,
     /// Set once the export bucket exists.
     bucket_created: OnceCell<()>,
-    /// The intervals in which the backups so far may capture items. Unrelated to the window of point-in-time recovery.
+    /// The bands of the backups so far. These windows are unrelated to that of point-in-time recovery.
     backup_windows: Arc<Bands>,
     /// Limits the number of concurrent admin operations.
     permits: Arc<Semaphore>,
@@ -79,15 +79,19 @@ pub struct Driver {
     tables: Vec<SourceTable>,
     /// When unfinished operations are abandoned, on the recorder's clock.
     deadline_us: AtomicI64,
-    /// The limit of a wait for a new table, and of any wait in real time on a movable clock, in seconds.
+    /// How many seconds a new table may take to become ACTIVE. On a movable clock, it is also the real time that a job
+    /// still gets once the clock has reached the deadline.
     wait_s_max: f64,
-    /// For each polled operation, such as DescribeBackup: how often waiting in real time let the job end, minus how
-    /// often it did not. `give_time_to_read` stops waiting once this is negative.
+    /// Whether it pays to hold a movable clock back for a new job, as a score for each polled operation, such as
+    /// DescribeBackup. A job that ends while the clock is held adds 1, and one that does not end subtracts 1. Below 0,
+    /// `give_time_to_read` no longer spends real time on such jobs.
     real_time_gains: Mutex<BTreeMap<String, i32>>,
     /// The operations whose polls have run out of time.
     stuck_polls: Mutex<BTreeSet<String>>,
     /// How many reads and writes have been generated after the load.
     final_calls: AtomicUsize,
+    /// The indexes of the source tables, which are the control group for those of restored tables: a defect that both
+    /// have is not the restore's.
     control: Control,
     faults: faults::Faults,
 }
@@ -100,9 +104,9 @@ pub(crate) const UNLISTED_SYSTEM_BACKUP: &str = "system-backup: not listed";
 pub struct Notes {
     /// Operations and features that the target does not offer.
     pub lacks: BTreeSet<String>,
-    /// Checks that could not be completed. They make the outcome unknown.
+    /// Inconclusive checks, which could not be completed. They make the outcome unknown.
     pub oddities: BTreeMap<String, u32>,
-    /// Violations, such as a failed restore or inconsistent export files.
+    /// Violations, which contradict a guarantee, such as a failed restore or inconsistent export files.
     pub contradictions: BTreeMap<String, u32>,
     /// Failures of the clean-up, or caused by the run itself. They do not affect the outcome.
     pub skipped: BTreeMap<String, u32>,
@@ -132,18 +136,18 @@ impl Notes {
     }
 }
 
-/// The ends of the time windows in which backups may capture items, on the recorder's clock. Clients time bursts of
-/// writes to coincide with these boundaries.
+/// A backup's *band* is the time window in which it may capture items. Only the end of each band, its *edge*, is kept,
+/// on the recorder's clock, because clients time bursts of writes to coincide with it.
 #[derive(Debug, Default)]
 pub struct Bands(Mutex<BTreeSet<i64>>);
 
 impl Bands {
-    /// Adds the window of a backup that was requested at `created_us`.
+    /// Adds the band of a backup that was requested at `created_us`.
     fn add(&self, created_us: i64) {
         lock(&self.0).insert(created_us + BACKUP_READ_WINDOW_US);
     }
 
-    /// The first end of a backup's time window after `now_us`.
+    /// The first edge after `now_us`.
     pub(crate) fn next_edge_us(&self, now_us: i64) -> Option<i64> {
         lock(&self.0).range(now_us + 1..).next().copied()
     }
@@ -205,7 +209,9 @@ impl Driver {
         self.set_deadline(deadline_us);
         self.run_random_operations(end_us).await;
         {
+            // A registered task gets time to run before a movable clock advances.
             let _task = self.caller.time.register_task();
+            // Restored tables with wrong indexes have waited until now, when no writes disturb a look at their sources.
             self.record_suspects().await;
         }
         self.remove_bucket().await;
@@ -253,7 +259,7 @@ impl Driver {
         crate::tasks::join_all(tasks, &self.notes).await;
     }
 
-    /// Counts a check that could not be completed.
+    /// Counts a check that could not be completed, in [`Notes::oddities`].
     pub(crate) fn record_inconclusive(&self, reason: String) {
         self.record_failure(Err(AdminError::Inconclusive(reason)));
     }
@@ -282,7 +288,8 @@ impl Driver {
             AdminOperationKind::RestoreToSecond
             | AdminOperationKind::RestoreToMillisecond
             | AdminOperationKind::RestoreToLatest => match admin.export_seed(operation) {
-                // An export replaces this restore.
+                // The generated traffic has no exports, so some restores become exports if the target offers them.
+                // `draw` is what this choice leaves of the operation's random number, for the export's parameters.
                 Some(draw) => source.skip_if_reset(admin.export(AdminOperation { draw, ..operation }, name)).await,
                 None => source.skip_if_reset(admin.restore_to_point_in_time(operation, name)).await,
             },
@@ -332,6 +339,8 @@ impl Driver {
         }
     }
 
+    /// Whether the contract, if there is one, covers this kind of artefact. It calls an export of the present state
+    /// `export`, and one of a requested time `export-at`.
     fn is_guaranteed(&self, kind: &str) -> bool {
         let contract = self.options.contract.as_ref();
         contract.is_none_or(|it| it.promise(kind).is_some())

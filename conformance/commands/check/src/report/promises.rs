@@ -1,17 +1,21 @@
 //! Which promises a service keeps: the answer of `--profile promises`.
 //!
-//! A *promise* is one of DynamoDB's guarantees. It has a *sample* of cases, and one *row* in the report. The first line
-//! of this table that applies to any case of the sample gives the row its [`Answer`]:
+//! A *promise* is one of DynamoDB's guarantees. It has a *sample* of cases, and one *row* in the report. Each case has
+//! a *sign*. The sign that comes first in this table, which follows `PromiseSign::rank`, gives the row its [`Answer`]:
 //!
-//! | a case | the promise is |
-//! | --- | --- |
-//! | has a [breach](breach) on strong evidence | broken |
-//! | that is not optional uses an operation that the service lacks, and no ordinary history has passed | not offered |
-//! | was stopped by another defect or a time-out, other than an optional one or a long history whose set-up was rejected | not judged, which gives status 3 |
-//! | that is not optional needs what the test setup lacks, such as a movable clock | not judged, which gives status 3 if no other case has judged a part of it |
+//! | sign | the case | the promise is |
+//! | --- | --- | --- |
+//! | `Broken` | has a [breach](breach) | broken |
+//! | `NotOffered` | uses an operation that the service lacks | not offered |
+//! | `Stopped` | was stopped by another defect or a time-out | not judged (status 3) |
+//! | `LeftOut`, `Hurried`, `TakesDays` | needs what the test setup lacks | not judged (status 3 if no case is `Kept`) |
+//! | `Kept` | has passed | kept |
 //!
-//! Otherwise the promise is kept, and its row names the optional cases that were left out. Of several cases with the
-//! same answer, the simplest gives the reason. The [`generated`] programs may then break a row that is still unbroken,
+//! A *long history* is a case with far more steps than any one failure needs. Some cases do not count, and a kept row
+//! names them: an optional one that could not run, `NotOffered` if a long history has passed, `LacksSetting` (its
+//! set-up was rejected), and `WeakFailure` (the rule that it breaks is inferred, ambiguous or from a single source).
+//!
+//! Of several cases with the same sign, the simplest gives the reason. The [`generated`] programs may then break a row,
 //! and [shrinking](Shrunk) finds the reason for a failure of a long history. Finally, a [loss](losses) of data in any
 //! case overrules "kept" for its recovery path. With [expectations](expected), only unlisted answers fail the run.
 
@@ -49,7 +53,7 @@ pub use formats::{MARKS, extent, markdown, section, text};
 pub use limits::{add_throttles, demand_limits};
 pub(super) use losses::tells;
 pub use shrunk::Shrunk;
-use sign::{PromiseSign, other_defect, shown};
+use sign::{PromiseSign, other_defect, shown as sign_of};
 pub(crate) use sparing::TableOfPromises;
 
 pub const PROFILE: &str = "promises";
@@ -209,53 +213,51 @@ pub fn open_paths(rows: &[PromiseRow], selection: &Selection) -> BTreeSet<Recove
 
 /// The row of each promise, as far as the cases of its sample decide it.
 pub fn rows(corpus: &Corpus, report: &Report) -> Vec<PromiseRow> {
-    let rows = Promise::all().iter().map(|it| row(corpus, report, it));
-    rows.collect()
+    Promise::all().iter().map(|it| row(corpus, report, it)).collect()
 }
 
 fn row(corpus: &Corpus, report: &Report, promise: &'static Promise) -> PromiseRow {
-    let (mut counted, mut left_out) = (Vec::new(), Vec::new());
+    let (mut candidates, mut left_out) = (Vec::new(), Vec::new());
     let is_long = |it: &Sampled| case_of(corpus, it).is_some_and(Case::is_long_history);
     let mut sample = Vec::from_iter(&promise.sample);
     // Short cases first, because their failures are the easiest to read.
     sample.sort_by_key(|it| is_long(it));
-    let signs = sample.into_iter().map(|it| (it, shown(corpus, report, promise, it)));
-    let signs = Vec::from_iter(signs);
+    let signs = Vec::from_iter(sample.into_iter().map(|it| (it, sign_of(corpus, report, promise, it))));
     let has_kept_history = signs.iter().any(|(sampled, sign)| *sign == PromiseSign::Kept && is_long(sampled));
     for (sampled, sign) in signs {
         match sign {
-            shown if sampled.is_optional && shown.has_not_run() => left_out.push(sampled.about.clone()),
+            sign if sampled.is_optional && sign.has_not_run() => left_out.push(sampled.about.clone()),
             PromiseSign::LacksSetting | PromiseSign::WeakFailure => left_out.push(sampled.about.clone()),
             // The path works, so this case lacks something else.
             PromiseSign::NotOffered(why) if has_kept_history => left_out.push(format!("{} ({why})", sampled.about)),
+            // A condition such as "after 34 days" explains the failure only if the simpler cases have passed.
             PromiseSign::Broken(mut how)
                 if let Some(when) = &sampled.when
-                    && counted.iter().all(|(_, it)| *it == PromiseSign::Kept) =>
+                    && candidates.iter().all(|(_, it)| *it == PromiseSign::Kept) =>
             {
                 how.words = format!("{when}, {}", how.words);
-                counted.push((sampled, PromiseSign::Broken(how)));
+                candidates.push((sampled, PromiseSign::Broken(how)));
             }
-            shown => counted.push((sampled, shown)),
+            sign => candidates.push((sampled, sign)),
         }
     }
-    // A short case may only count its wrong items, while a long history can say what they have in common.
-    let cause = counted.iter().find_map(|(sampled, shown)| match shown {
+    // A short case may only count its wrong items (`is_count`), while a long history can say what they have in common.
+    let specific_words = candidates.iter().find_map(|(sampled, sign)| match sign {
         PromiseSign::Broken(how) if !how.is_count && !is_of_manifests(&how.finding) && sampled.when.is_none() => {
             Some(how.words.clone())
         }
         _ => None,
     });
-    let has_kept_part = counted.iter().any(|(_, shown)| *shown == PromiseSign::Kept);
-    let deciding = counted.into_iter().min_by_key(|(_, shown)| shown.rank());
-    let (mut breach, mut is_vague, mut shown) = (None, false, None);
-    let mut names_wait = false;
+    let has_kept_part = candidates.iter().any(|(_, sign)| *sign == PromiseSign::Kept);
+    let deciding = candidates.into_iter().min_by_key(|(_, sign)| sign.rank());
+    let (mut breach, mut shown, mut names_wait, mut is_vague) = (None, None, false, false);
     let (answer, reason, case) = match deciding {
         Some((it, PromiseSign::Broken(how))) => {
             breach = Some(how.finding);
-            let waits_s = case_of(corpus, it).map_or(0.0, |it| it.waits_s());
-            names_wait = it.when.is_some() && waits_s >= DAY_S;
+            names_wait = it.when.is_some() && case_of(corpus, it).is_some_and(|it| it.waits_s() >= DAY_S);
+            // A long wait may be incidental, and neither a long history nor a bare count says which steps matter.
             is_vague = names_wait || is_long(it) || (how.is_count && it.when.is_none());
-            let words = cause.filter(|_| how.is_count).unwrap_or(how.words);
+            let words = specific_words.filter(|_| how.is_count).unwrap_or(how.words);
             (Answer::Broken, Some(words), Some(&*it.case))
         }
         Some((it, PromiseSign::Stopped(why))) => (Answer::NotJudged, Some(why), Some(&*it.case)),
@@ -270,16 +272,14 @@ fn row(corpus: &Corpus, report: &Report, promise: &'static Promise) -> PromiseRo
         Some((_, PromiseSign::LeftOut(why) | PromiseSign::Hurried(why))) => (Answer::NotJudged, Some(why), None),
         Some((_, PromiseSign::NotOffered(why))) => (Answer::NotOffered, Some(why), None),
         Some((_, PromiseSign::Kept | PromiseSign::LacksSetting | PromiseSign::WeakFailure)) => {
-            let choice = choices(report, promise, true).pop();
-            (Answer::Kept, choice.map(str::to_owned), None)
+            (Answer::Kept, choices(report, promise, true).pop().map(str::to_owned), None)
         }
         None => (Answer::NotJudged, None, None),
     };
     if answer != Answer::Kept && shown.is_none() {
         left_out.clear();
     }
-    let choices = choices(report, promise, false).into_iter().map(str::to_owned);
-    let mut seen = Vec::from_iter(choices);
+    let mut seen = Vec::from_iter(choices(report, promise, false).into_iter().map(str::to_owned));
     seen.extend(further_defect(report, promise, answer, breach.as_deref()));
     PromiseRow {
         shown,
@@ -301,8 +301,7 @@ fn is_of_manifests(finding: &Finding) -> bool {
 /// A defect that the row's answer does not mention: manifests that do not lead to the export's data, or a defect that
 /// did not break the promise.
 fn further_defect(report: &Report, promise: &Promise, answer: Answer, breach: Option<&Finding>) -> Option<String> {
-    let runs = promise.sample.iter().filter_map(|it| run_of(report, it));
-    let mut findings = runs.flat_map(CaseReport::findings);
+    let mut findings = promise.sample.iter().filter_map(|it| run_of(report, it)).flat_map(CaseReport::findings);
     let further = match breach {
         Some(breach) => findings.find(|it| is_of_manifests(it) && !is_of_manifests(breach)),
         None => findings.find(|it| answer == Answer::Kept && it.tier().is_some() && !breach::is_harmless(it)),

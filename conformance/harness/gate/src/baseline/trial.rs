@@ -13,12 +13,23 @@
 //! the others are reported as worse if they recur twice in a row. Of the suspects that recur only at times, the
 //! quickest go first, and the rest wait.
 //!
+//! # The counts
+//!
+//! Of the turns that a suspect has `tried`, those with a result on both builds are `judged`. In these the change may be
+//! `worse` or `better` than the baseline, and `wrong_on_baseline` counts those in which the baseline has failed,
+//! whatever the change did.
+//!
+//! A suspect is *steady* as long as every judged turn has failed on the change alone, so a new one is steady too. It is
+//! *intermittent* if it has recurred, but is not steady. Both may still be proven. `Unsteady` is not the opposite of
+//! steady, but the final standing of a dismissed suspect.
+//!
 //! # The risk
 //!
-//! The *risk* is the probability of a false alarm. The `k`th suspect gets `1 / (k (k + 1))` of it, and these shares add
-//! up to less than 1. So if the runs of both builds are independent and alike, a trial ends with `Worse` less than once
-//! in 1,000 times, however many suspects it has. Once a regression is proven, a result that is equally flaky on both
-//! builds is also reported as worse with a probability of at most 1/64.
+//! The *risk* is the probability of a false alarm. Three quarters of it go to the suspects that are repeated alone, and
+//! a quarter to those that need the whole run. The `k`th suspect of each scope gets `1 / (k (k + 1))` of that part, and
+//! these shares add up to less than 1. So if the runs of both builds are independent and alike, a trial ends with
+//! `Worse` less than once in 1,000 times, however many suspects it has. Once a regression is proven, a result that is
+//! equally flaky on both builds is also reported as worse with a probability of at most 1/64.
 
 use std::collections::BTreeMap;
 
@@ -32,8 +43,8 @@ const LISTING_TURNS: usize = 2;
 /// How many turns a suspect gets for each time that it has been seen. Wrong data and crashes are *grave*, and get more.
 const TURNS_PER_SIGHTING: usize = 4;
 const TURNS_PER_GRAVE_SIGHTING: usize = 8;
-/// How many suspects that recur only at times are repeated at once. Each needs dozens of turns, and a turn lasts as
-/// long as its slowest suspect.
+/// How many intermittent suspects are repeated at once. Each needs dozens of turns, and a turn lasts as long as its
+/// slowest suspect.
 const INTERMITTENT_MAX: usize = 3;
 const TURNS_MAX: usize = 60;
 
@@ -78,25 +89,28 @@ struct Suspect {
     rank: usize,
     /// The turns in its present scope. The count starts again when the scope changes.
     turns: Turns,
+    /// What its own turns have decided. [`Trial::standing_of`] may have an answer sooner.
     standing: Option<BaselineStanding>,
 }
 
 impl Suspect {
     fn risk(&self) -> f64 {
-        let share = match self.scope {
+        let share_of_scope = match self.scope {
             Scope::Alone => 0.75,
             Scope::WholeRun => 0.25,
         };
-        RISK * share / (self.rank * (self.rank + 1)) as f64
+        RISK * share_of_scope / (self.rank * (self.rank + 1)) as f64
     }
 
     fn has_had_its_turns(&self) -> bool {
-        let share = match (self.scope, self.charge, self.turns.wrong_on_baseline) {
+        let turns_per_sighting = match (self.scope, self.charge, self.turns.wrong_on_baseline) {
             (Scope::WholeRun, ..) => 1,
             (_, Charge::Grave, 0) => TURNS_PER_GRAVE_SIGHTING,
             _ => TURNS_PER_SIGHTING,
         };
-        self.turns.tried >= TURNS_MAX.min(share * (1 + self.turns.worse))
+        // The first sighting is the run that raised the suspicion.
+        let sighting_count = 1 + self.turns.worse;
+        self.turns.tried >= TURNS_MAX.min(turns_per_sighting * sighting_count)
     }
 }
 
@@ -106,7 +120,7 @@ pub struct Trial<K> {
     suspects: BTreeMap<K, Suspect>,
     /// How many suspects each scope has had.
     counts: BTreeMap<Scope, usize>,
-    /// The most important standing that is proven.
+    /// The most important standing that is proven. That is the least one, because `Worse` sorts before `Undecided`.
     settled: Option<BaselineStanding>,
 }
 
@@ -140,18 +154,31 @@ impl<K: Ord + Clone> Trial<K> {
             intermittent_count += usize::from(is_intermittent);
             !is_intermittent || intermittent_count <= INTERMITTENT_MAX
         });
-        // Repeating the whole run is expensive, so it waits for the suspects that may yet be proven alone, which would
-        // make it needless, or that may yet need it too.
-        let comes_first = |it: &Suspect| it.turns.worse == 0 || it.turns.wrong_on_baseline == 0;
-        // It also waits for defects if it would only be about missing verdicts, because a defect may be their reason.
-        let has_defect = |suspects: &[(&K, &Suspect)]| suspects.iter().any(|(_, it)| it.charge != Charge::NoVerdict);
-        let can_wait = alone.iter().any(|(_, it)| comes_first(it)) || (has_defect(&alone) && !has_defect(&whole));
-        if has_ended && !whole.is_empty() && !can_wait {
+        if has_ended && !whole.is_empty() && !Self::postpones_whole_run(&alone, &whole) {
             return vec![Turn {
                 scope: Scope::WholeRun,
                 suspects: whole.into_iter().map(|(key, _)| key.clone()).collect(),
             }];
         }
+        self.turns_alone(&alone, count_max)
+    }
+
+    /// Whether the suspects in `alone` get their turns before the whole run, which is expensive, is repeated for those
+    /// in `whole`.
+    fn postpones_whole_run(alone: &[(&K, &Suspect)], whole: &[(&K, &Suspect)]) -> bool {
+        // A suspect that has not recurred may need the whole run too, and can then share it.
+        let may_join = alone.iter().any(|(_, it)| it.turns.worse == 0);
+        // One that the baseline has never shown may be proven alone, which makes the whole run needless.
+        let may_be_proven = alone.iter().any(|(_, it)| it.turns.wrong_on_baseline == 0);
+        // If the whole run would only be about missing verdicts, a defect may be their reason.
+        let has_defect = |suspects: &[(&K, &Suspect)]| suspects.iter().any(|(_, it)| it.charge != Charge::NoVerdict);
+        may_join || may_be_proven || (has_defect(alone) && !has_defect(whole))
+    }
+
+    /// Groups the suspects in `alone` into at most `count_max` turns. One that wants `n` turns joins the first `n`.
+    fn turns_alone(&self, alone: &[(&K, &Suspect)], count_max: usize) -> Vec<Turn<K>> {
+        // One proof is enough, so only the *lead* gets all its turns at once: the first steady suspect that could still
+        // change the exit status.
         let mut steady = alone.iter().filter(|(_, it)| it.turns.is_steady());
         let lead = steady.find(|(_, it)| !self.is_settled(it)).map(|(key, _)| *key);
         let wanted_count = |key: &K, it: &Suspect| match it.turns.is_steady() {
@@ -198,11 +225,14 @@ impl<K: Ord + Clone> Trial<K> {
         }
     }
 
-    /// Whether the exit status is the same whatever becomes of a suspect.
+    /// Whether the exit status is the same whatever becomes of a suspect, because a standing is proven that is at least
+    /// as important as the suspect's could be.
     fn is_settled(&self, suspect: &Suspect) -> bool {
         (self.settled).is_some_and(|it| it <= suspect.charge.if_proven())
     }
 
+    /// The standing from [`Self::note`], or else an early one if another suspect has settled the exit status. The early
+    /// one is not stored, because it depends on the other suspects, and can arise without a turn of this one.
     fn standing_of(&self, suspect: &Suspect) -> Option<BaselineStanding> {
         let turns = suspect.turns;
         if suspect.standing.is_some() || !self.is_settled(suspect) {

@@ -1,4 +1,4 @@
-//! Adds the generated programs to a run of `--profile promises`.
+//! Adds the generated programs to a run of `--profile promises`. Most are *histories*: random writes and recoveries.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -28,10 +28,9 @@ pub struct Generation<'a> {
     pub open_paths: &'a dyn Fn(&[CaseResult]) -> BTreeSet<RecoveryPath>,
 }
 
-/// Whether a run generates programs. A resumed one may have them in its file already.
+/// Whether a run has to generate programs. A resumed one does not if the file of `--resume` has supplied its histories.
 pub fn are_generated(selection: &Selection, corpus: &Corpus) -> bool {
-    let has_histories = corpus.cases.iter().any(|it| is_history(&it.id));
-    selection.is_of_promises && !has_histories
+    selection.is_of_promises && !corpus.cases.iter().any(|it| is_history(&it.id))
 }
 
 /// The corpus with the programs that a run has generated, so that they are reported like its cases.
@@ -43,22 +42,24 @@ pub fn added_to(corpus: &Corpus, generated: Vec<Case>) -> Cow<'_, Corpus> {
     corpus
 }
 
-/// Enters programs that are about to run into the recording and into the file of `--resume`.
+/// Enters programs that are about to run into the recording and into the file of `--resume` (`options.keeper`).
 pub fn register(cases: &[&Case], options: &Options) {
     if let Some(recorder) = options.shared.recorder() {
         recorder.add_cases(cases);
     }
-    if let Some(store) = &options.keeper {
-        // After a write error the store refuses every request, and the end of the run reports it.
-        drop(store.begin_run(&options.prefix, cases));
+    if let Some(resume_file) = &options.keeper {
+        // After a write error the file refuses every request, and the end of the run reports it.
+        drop(resume_file.begin_run(&options.prefix, cases));
     }
 }
 
 impl CheckArgs {
-    /// Rejects `--seed` where it would be silently ignored.
+    /// Rejects `--seed` where it would be silently ignored: on an external service, in a run that cannot generate
+    /// programs. A *whole gate*, which compares all cases with a baseline, generates them if the clock is movable.
     pub(super) fn check_seed(&self) -> Result<(), CommandError> {
-        let may_generate = self.profile == Profile::Promises || self.tries_promises(&Selection::default(), true);
-        if self.seed.is_some() && self.is_external() && !may_generate {
+        let may_move_clock = true; // The service has not been probed yet.
+        let is_whole_gate = self.tries_promises(&Selection::default(), may_move_clock);
+        if self.seed.is_some() && self.is_external() && self.profile != Profile::Promises && !is_whole_gate {
             return Err(CommandError(
                 "--seed needs --profile promises or a whole gate, which alone generate programs; `lookback explore --seed N` generates more".to_owned(),
             ));

@@ -1,7 +1,13 @@
-//! The *scenes*: ordinary programs that test scale, such as a table of 1,060 items or 104 backups of one table. They
-//! have none of the events of other ordinary programs, which would only make their failures slow to shrink.
+//! The *scenes*: ordinary programs that test scale, such as a table of 1,060 items or 104 backups of one table. The
+//! counts just exceed round limits that a store may have.
 //!
-//! The counts just exceed round limits that a store may have. A *capture* is a backup and a saved time of a table.
+//! An *ordinary* program does what an everyday application does, and asserts only that its items can be recovered. Most
+//! put *events*, such as adding an index, between a write and its recovery. Scenes have none, because events would only
+//! make their failures slow to shrink.
+//!
+//! A *capture* is a backup and a saved time of a table. Backups and exports may be a minute older or newer than their
+//! time, so `BAND_S` (61 s) separates them from writes. A capture is `None` only without the table or the time to wait,
+//! and scenes run on a movable clock. So they unwrap it with `known`, except where an `Option` is just as convenient.
 
 use lookback_machine::attribute::{Scalar, with_attributes};
 use lookback_machine::definition::{Definition, GLOBAL_INDEX, IndexDefinition, Projection};
@@ -38,6 +44,11 @@ pub(super) const SCENES: [fn(&mut Generator); 10] = [
 const LARGE_TEXT_BYTES: [usize; 7] = [70_000, 330_000, 17_000, 270_000, 140_000, 270_000, 35_000];
 const MANY_ITEM_COUNT: u64 = 1_060;
 const MANY_PER_PARTITION: u64 = 130;
+/// How many consecutive items of that table are deleted, and how many are kept before them.
+const DELETED_ITEM_COUNT: usize = 49;
+const KEPT_LEADING_ITEM_COUNT: usize = 7;
+/// How many captures `every_kind_of_write_alone` recovers again after its last write.
+const REVISITED_CAPTURE_COUNT: usize = 14;
 /// `long_history` writes this many versions of each of `VERSIONED_ITEM_COUNT` items.
 const VERSION_COUNT: usize = 270;
 const VERSIONED_ITEM_COUNT: u64 = 8;
@@ -52,6 +63,8 @@ const BACKUP_COUNT: usize = 104;
 /// In `many_backups`, one backup in this many follows a write.
 const CHANGED_BACKUP_INTERVAL: usize = 13;
 const BRIEF_LIFE_COUNT: usize = 22;
+/// The tables of `many_brief_lives` have from 0 to this many items, in rotation.
+const BRIEF_ITEM_COUNT_MAX: usize = 3;
 /// The interval and the number of writes in each series of `steady_rhythms`. One outlasts a day, the other any month.
 const RHYTHMS: [(i64, usize); 2] = [(HOUR_S, 26), (DAY_S, 33)];
 const INCREMENT_COUNT: usize = 3;
@@ -71,6 +84,11 @@ impl Generator {
         let table = self.unused_name();
         self.apply(Operation::create_table(table, definition));
         table
+    }
+
+    /// Creates the second table that some of the `WRITE_KINDS` need, because they write to two tables in one request.
+    fn create_neighbour_for_writes(&mut self) {
+        self.create_with_schema(self.unused_name(), 0);
     }
 
     pub(super) fn put_all(&mut self, table: Name, items: Vec<Item>) {
@@ -103,7 +121,7 @@ impl Generator {
     /// each kind. This is also the longest chain of backups, with more jobs in total than an account may run at once.
     fn every_kind_of_write_alone(&mut self) {
         let table = self.create_plain_table();
-        self.create_with_schema(self.unused_name(), 0);
+        self.create_neighbour_for_writes();
         self.fill_and_turn_recovery_on(table, 2 * ITEM_COUNT);
         self.capture_and_recover(table);
         let mut captures = Vec::new();
@@ -117,14 +135,16 @@ impl Generator {
             self.recover_latest(capture);
             captures.push(capture);
         }
-        for capture in self.rng.sample(captures, 2 * ITEM_COUNT) {
+        for capture in self.rng.sample(captures, REVISITED_CAPTURE_COUNT) {
             self.recover_capture(capture);
         }
+        // The backups and exports must outlive both tables.
         self.generate_aftermath(table);
     }
 
     fn more_than_a_page(&mut self) {
         let table = self.create_plain_table();
+        // Everyday items, so that the large ones are not alone in the table.
         self.stock(table, ITEM_COUNT);
         let per_partition = 4;
         let mut items = self.numbered_items(&KEYS, LARGE_TEXT_BYTES.len() as u64, per_partition);
@@ -154,6 +174,7 @@ impl Generator {
         let table = self.create_plain_table();
         let mut items = self.numbered_items(&KEYS, MANY_ITEM_COUNT, MANY_PER_PARTITION);
         for (position, item) in items.iter_mut().enumerate() {
+            // Only the number of items matters here, so most are reduced to their primary key.
             item.remove(self.world.group_key.name);
             if position % ODD_ITEM_INTERVAL == ODD_ITEM_INTERVAL - 1 {
                 *item = self.any_item(item);
@@ -164,8 +185,8 @@ impl Generator {
         let before = self.capture(table).known("a capture");
         self.put_all(table, items.clone());
         let after = self.capture(table).known("a capture");
-        // In a store that keeps tombstones, a whole page then has no item.
-        let deleted = items.iter().skip(ITEM_COUNT).take(ITEM_COUNT * ITEM_COUNT);
+        // A store that keeps tombstones must read on past a long run of them, to the items that follow.
+        let deleted = items.iter().skip(KEPT_LEADING_ITEM_COUNT).take(DELETED_ITEM_COUNT);
         let keys = deleted.filter_map(|item| Definition::of(&KEYS).key(item));
         let deletions: Vec<ItemAction> = keys.map(ItemAction::Delete).collect();
         self.send_batches(table, &deletions);
@@ -260,12 +281,14 @@ impl Generator {
         let usual_name = self.unused_name();
         for life in 0..BRIEF_LIFE_COUNT {
             let name = self.perhaps_one_of(30, &names).unwrap_or(usual_name);
-            self.live_briefly(name, life % 4);
+            let item_count = life % (BRIEF_ITEM_COUNT_MAX + 1);
+            self.live_briefly(name, item_count);
             let seconds = self.any_duration_s(DAY_S);
             self.apply(Wait(seconds));
         }
         self.look_for_backups();
         self.restore_backups(self.state().system_backups());
+        // Each SYSTEM backup must expire at its own time, although many are of tables with the same name.
         self.follow_system_backups();
         self.restore_some_backups(3);
     }
@@ -303,7 +326,7 @@ impl Generator {
             return;
         }
         let table = self.create_plain_table();
-        self.create_with_schema(self.unused_name(), 0);
+        self.create_neighbour_for_writes();
         self.fill_and_turn_recovery_on(table, 2 * ITEM_COUNT);
         let mut from = self.state().next_instant();
         self.save_quiet_instant(BAND_S);
@@ -314,7 +337,9 @@ impl Generator {
             }
             self.write_each_basic_change(table);
             let to = self.state().next_instant();
+            // No write is near this instant, so each belongs to exactly one period, and no period is too short.
             self.save_quiet_instant(PERIOD_S_MIN);
+            // The same item changes just after each period, and that change must wait for the next export.
             self.rewrite_hot_item(table);
             for has_old_images in [true, false] {
                 let scope = ExportScope::Period(IncrementalPeriod { from, to, has_old_images });

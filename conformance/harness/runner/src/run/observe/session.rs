@@ -1,4 +1,14 @@
 //! The state of a running case.
+//!
+//! A step reports through these methods of [`Session`]:
+//!
+//! | methods | effect |
+//! | --- | --- |
+//! | `note` | writes any fact to the case's journal |
+//! | `note_checked`, `note_fields`, `observe` | write facts that do not fail the case |
+//! | `record_mismatch` | writes a failure, and lets the step go on |
+//! | `findings`, `of_any_step` | write nothing, and only add the step and the last call to findings |
+//! | `fail`, `fail_with`, `give_up` | write nothing, and build the [`Stop`] that the step returns to end early |
 
 use lookback_case_format::bind::Bindings;
 use lookback_case_format::pattern::difference::shortened;
@@ -81,9 +91,9 @@ impl<'a> Session<'a> {
         self.note(Fact::Checked(CheckSubject::Step, Default::default()));
     }
 
-    /// Records a failure that does not end its step. The service's output so far is attached to this failure, and to no
-    /// later one.
+    /// Records a failure that does not end its step.
     pub fn record_mismatch(&mut self, mut failure: Findings) {
+        // `show` attaches what the service has printed so far, and `skip` keeps later failures from repeating it.
         self.observers.output.show(self.env, &self.at, &mut failure);
         self.observers.output.skip(self.env);
         save_failure(self, &failure);
@@ -102,7 +112,7 @@ impl<'a> Session<'a> {
             last_exchange: self.calls.last_exchange.take(),
             ambiguous_write: self.attempt.ambiguous_write.take(),
             transient_status: self.attempt.transient_status.take(),
-            aside: self.observers.source_scans.aside.replace(caller),
+            previous_caller: self.observers.source_scans.aside.replace(caller),
         }
     }
 
@@ -110,7 +120,7 @@ impl<'a> Session<'a> {
         self.calls.last_exchange = was.last_exchange;
         self.attempt.ambiguous_write = was.ambiguous_write;
         self.attempt.transient_status = was.transient_status;
-        self.observers.source_scans.aside = was.aside;
+        self.observers.source_scans.aside = was.previous_caller;
     }
 
     /// These findings at the current step, with the last request and its response.
@@ -123,7 +133,7 @@ impl<'a> Session<'a> {
         let insight = findings.0.iter().find_map(|it| insight::of_failure(it, answer?));
         if let Some(first) = findings.0.first_mut() {
             let body = shortened(&String::from_utf8_lossy(&request.body), DISPLAYED_CHARS_MAX);
-            // The last request has nothing to do with files.
+            // If the answer was assembled from files in S3, the last request did not produce it, and would mislead.
             let is_of_files = answer.and_then(Assembled::of) == Some(Assembled::Files);
             first.request = (!is_of_files).then(|| format!("{} {body}", request.operation));
             first.response = answer.map(assembled::shown);
@@ -138,7 +148,8 @@ impl<'a> Session<'a> {
         self.findings(vec![finding]).in_step(&step)
     }
 
-    /// Lets the comparison of fields know when the writes so far have happened.
+    /// Tells the *shadow* when the writes so far have happened. The shadow is an instance of the reference model that
+    /// follows the case, so that all fields of the service's responses can be compared with its own.
     pub async fn note_time(&mut self) {
         if let Some(shadow) = &mut self.observers.shadow {
             // Without the time, the shadow gives up its model, and counts the comparisons that it then cannot make.
@@ -146,7 +157,8 @@ impl<'a> Session<'a> {
         }
     }
 
-    /// Notes fields that differ from the reference model's. They fail no case.
+    /// Notes fields that differ from the reference model's. They fail no case, and matter only when two builds are
+    /// compared: a difference is a regression if the earlier build lacks it ([`FindingRole::BesideBaseline`]).
     pub fn note_fields(&mut self, operation: Operation, comparisons: Vec<FieldComparison>) {
         for comparison in comparisons {
             match comparison {
@@ -165,8 +177,10 @@ impl<'a> Session<'a> {
         Stop::Fail(self.findings(findings))
     }
 
-    /// A failure of the current step as a whole. If the step compares items, expectation files hold a checksum of both
-    /// phrases.
+    /// A failure of the current step as a whole.
+    ///
+    /// If the step compares items, do not reword `expected` or `got` without a migration. Users' expectation files hold
+    /// a checksum of both phrases, and would no longer match their known failures.
     pub fn fail_with(&self, expected: &str, got: &str) -> Stop {
         let wanted = Wanted::Phrase(expected.to_owned());
         let got = Got::Phrase(got.to_owned());
@@ -184,5 +198,6 @@ pub struct Aside {
     last_exchange: Option<Exchange>,
     ambiguous_write: Option<AmbiguousWrite>,
     transient_status: Option<super::transient::TransientStatus>,
-    aside: Option<Caller>,
+    /// The caller of an enclosing `step_aside`; `None` if the case itself was sending requests.
+    previous_caller: Option<Caller>,
 }
