@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use lookback_protocol::shape::{self, Kind, Shape};
+use lookback_protocol::value::AttributeValue;
 use lookback_protocol::wire::is_known_operation_name;
 
 use crate::{Need, Request};
@@ -125,7 +126,7 @@ pub fn validate(names: &[String], is_other: impl Fn(&str) -> bool) -> Result<(),
         if let Some(nearest) = known.into_iter().min_by_key(|it| strsim::levenshtein(it, member))
                 && nearest != member
                 // The type of an attribute value, such as BS, is a member too, but has no shape.
-                && !member.chars().all(|it| it.is_ascii_uppercase())
+                && !AttributeValue::DESCRIPTORS.contains(&member)
         {
             return Err(format!(
                 "the request of {operation} has no field {member:?}; did you mean {operation}.{nearest}?"

@@ -68,7 +68,7 @@ impl GeneratedProgram {
     /// Converts the program to the runner's format. `position` is its index in its batch, and becomes part of its id.
     pub fn runnable(&self, position: usize) -> Program {
         // The runner sorts its results by id, so the padding keeps them in the order of the batch.
-        let mut program = self.script.named(format!("recovery/0{position:05}"));
+        let mut program = Script::clone(&self.script).named(format!("recovery/0{position:05}"));
         // Let the runner compare every field of the recoveries' responses with the model's, and not only what the steps
         // expect.
         program.compares_fields = true;

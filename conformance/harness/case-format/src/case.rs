@@ -33,6 +33,7 @@ mod walk;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::ops::{Deref, DerefMut};
+use std::sync::Arc;
 
 use lookback_findings::json::Json;
 use serde_json::Value;
@@ -49,9 +50,10 @@ pub use table::TableSpec;
 /// A program with the description that its file gives. It dereferences to the program.
 #[derive(Clone, Debug, Default)]
 pub struct Case {
-    program: Program,
+    /// Shared between clones, as the file is, because a run copies its whole corpus to add the generated programs.
+    program: Arc<Program>,
     /// The JSON of its file. A generated program has none, because it would double its memory.
-    file: Option<Value>,
+    file: Option<Arc<Value>>,
     /// One sentence that states the expected behaviour.
     pub title: String,
     /// Background for the reader.
@@ -76,7 +78,7 @@ impl Deref for Case {
 
 impl DerefMut for Case {
     fn deref_mut(&mut self) -> &mut Program {
-        &mut self.program
+        Arc::make_mut(&mut self.program)
     }
 }
 
@@ -96,7 +98,7 @@ impl Case {
 
     /// The case of a program that Lookback has generated.
     pub fn of_program(program: Program, title: String) -> Self {
-        Self { program, title, ..Self::default() }
+        Self { program: Arc::new(program), title, ..Self::default() }
     }
 
     /// The whole file, for checksums and for saving the case as it was written.
@@ -112,22 +114,23 @@ impl Case {
 
     /// This case with the tables, the steps and the file of another one.
     pub fn with_steps_of(mut self, other: Self) -> Self {
-        self.file = Some(other.source().into_owned());
-        self.program.tables = other.program.tables;
-        self.program.steps = other.program.steps;
+        self.file = Some(Arc::new(other.source().into_owned()));
+        let Program { tables, steps, .. } = Arc::unwrap_or_clone(other.program);
+        self.tables = tables;
+        self.steps = steps;
         self
     }
 
     /// Makes the case match no stored checksum.
     pub fn forget_source(&mut self) {
-        self.file = Some(Value::Null);
+        self.file = Some(Arc::new(Value::Null));
     }
 
     /// Drops the steps that write, read or compare items, which are nearly all of a generated program's memory. What is
     /// left cannot run, but still tells a report which recoveries a passing program has made.
     pub fn drop_items(&mut self) {
-        self.program.steps.retain(|step| step.operation().is_some_and(|it| !it.is_about_items() && !it.writes_items()));
-        self.program.steps.shrink_to_fit();
+        self.steps.retain(|step| step.operation().is_some_and(|it| !it.is_about_items() && !it.writes_items()));
+        self.steps.shrink_to_fit();
     }
 
     /// Whether the case has far more steps than any one failure needs, so that only shrinking shows which steps matter.

@@ -65,12 +65,13 @@ impl Script {
     }
 
     /// Its program, with the id and the clauses that the runner reports it under.
-    pub fn named(&self, id: String) -> Program {
+    pub fn named(self, id: String) -> Program {
         let problems = self.program.problems();
         assert!(problems.is_empty(), "a program is invalid: {problems:?}");
-        let mut program = self.program.clone();
+        let clauses = self.clauses();
+        let mut program = self.program;
         program.id = id;
-        program.clauses = self.clauses();
+        program.clauses = clauses;
         program
     }
 

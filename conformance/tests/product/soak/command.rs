@@ -162,7 +162,7 @@ fn invalid_options_give_a_one_line_error() {
     for (args, message) in [
         (&["--contract", "none/such"][..], "--contract none/such"),
         (&["--profile", "none/such"], "--profile none/such"),
-        (&["--seconds", "0"], "0.1 or more"),
+        (&["--seconds", "0"], "from 0.1 to"),
         (&["--lacks", "pitr,nothing"], "\"nothing\" is not a feature"),
         (&["--endpoint", "http://127.0.0.1:1"], "start the service or correct --endpoint"),
         (&["--restart-cmd", "true"], "--endpoint"),

@@ -182,6 +182,6 @@ impl SoakArgs {
 fn parse_seconds(text: &str) -> Result<f64, String> {
     match text.parse::<f64>() {
         Ok(number) if number.is_finite() && (0.1..=1e7).contains(&number) => Ok(number),
-        _ => Err("give seconds, 0.1 or more".to_owned()),
+        _ => Err("give seconds, from 0.1 to 10000000".to_owned()),
     }
 }

@@ -112,7 +112,7 @@ fn program_citing(script: &Script, clause: &str) -> Option<Program> {
     if !script.program.problems().is_empty() {
         return None;
     }
-    let mut program = script.named(ID.to_owned());
+    let mut program = script.clone().named(ID.to_owned());
     if !clause.is_empty() {
         program.clauses.retain(|it| it != clause);
         program.clauses.insert(0, clause.to_owned());

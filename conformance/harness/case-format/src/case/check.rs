@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use serde_json::json;
+
 use super::walk::Problem;
 use super::{CallStep, Case, Expectation, Quantity, Raw, TableSpec, generated, names, operations};
 use crate::bind::compute;
@@ -30,7 +32,9 @@ pub fn problems(case: &Case) -> Vec<Problem> {
 impl Program {
     /// The problems that would keep this program from being loaded again, if it was saved as a case file.
     pub fn problems(&self) -> Vec<Problem> {
-        let mut problems = names::unbound(&self.file());
+        // The JSON of all steps of a long program would take more memory than the program.
+        let resources = json!({ "tables": self.tables, "buckets": self.buckets });
+        let mut problems = names::unbound_with_steps(&resources, self.steps.iter().map(Action::file));
         let mut steps = Checker { pointer: "/steps".to_owned(), problems: &mut problems };
         steps.steps(&self.steps);
         let has_unfit_fault = |call: &Call| call.fault.is_some_and(|it| !it.fits(call));

@@ -89,8 +89,8 @@ pub(super) fn case_of(id: String, source: Value) -> Result<Case, Problem> {
         program.circumstances = found.circumstances(&program.id)?;
     }
     Ok(Case {
-        program,
-        file: Some(source),
+        program: program.into(),
+        file: Some(source.into()),
         title: fields.title,
         why: fields.why,
         records: fields.records,

@@ -1,5 +1,6 @@
 //! Checks that every `${name}` in a case is bound before it is used.
 
+use std::borrow::Borrow;
 use std::collections::BTreeSet;
 use std::fmt::{self, Arguments};
 
@@ -21,6 +22,11 @@ const LITERAL_FIELDS: [&str; 10] =
 
 /// Finds every use of a name that is not yet bound, in the file of a case.
 pub(super) fn unbound(file: &Value) -> Vec<Problem> {
+    unbound_with_steps(file, file.list("steps"))
+}
+
+/// Like [`unbound`], with the steps apart from the rest of the file, so that the caller can write them one at a time.
+pub(super) fn unbound_with_steps(file: &Value, steps: impl IntoIterator<Item: Borrow<Value>>) -> Vec<Problem> {
     let mut checker = BindingChecker { bound: ALWAYS.map(str::to_owned).into(), problems: Vec::new() };
     for (table, spec) in file.fields("tables") {
         for field in ["with", "items"] {
@@ -34,7 +40,7 @@ pub(super) fn unbound(file: &Value) -> Vec<Problem> {
     checker.declare(file.at("tables"));
     let buckets = file.list("buckets").iter().filter_map(Value::as_str);
     checker.bound.extend(buckets.map(str::to_owned));
-    checker.visit_steps("/steps", file.list("steps"));
+    checker.visit_steps("/steps", steps);
     checker.problems
 }
 
@@ -45,8 +51,9 @@ struct BindingChecker {
 }
 
 impl BindingChecker {
-    fn visit_steps(&mut self, pointer: &str, steps: &[Value]) {
-        for (index, step) in steps.iter().enumerate() {
+    fn visit_steps(&mut self, pointer: &str, steps: impl IntoIterator<Item: Borrow<Value>>) {
+        for (index, step) in steps.into_iter().enumerate() {
+            let step: &Value = step.borrow();
             let step_pointer = format!("{pointer}/{index}");
             // Declared first, because the values of one `let` step may refer to each other.
             self.declare(step.at("let"));

@@ -78,7 +78,7 @@ impl S3File {
         // A zstd file may consist of several frames, and a decoder reads only one.
         while !frames.is_empty() {
             let frame = StreamingDecoder::new(&mut frames).ok()?;
-            frame.take(OBJECT.max as u64).read_to_end(&mut bytes).ok()?;
+            frame.take((OBJECT.max - bytes.len()) as u64).read_to_end(&mut bytes).ok()?;
         }
         Some(String::from_utf8_lossy(&bytes).into_owned())
     }

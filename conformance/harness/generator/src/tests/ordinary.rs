@@ -188,7 +188,7 @@ fn check_seed(seed: u64) {
     let reached = BTreeSet::from_iter(scripts.iter().flat_map(pairs));
     let open = Vec::from_iter(all_pairs().difference(&reached).copied());
     assert!(open.is_empty(), "seed {seed} never reaches {open:?}");
-    let step_count: usize = scripts.iter().map(|it| it.named(String::new()).steps.len()).sum();
+    let step_count: usize = scripts.iter().map(|it| it.program.steps.len()).sum();
     assert!(step_count <= STEP_COUNT_MAX, "seed {seed} has {step_count} steps");
 }
 

@@ -1,7 +1,6 @@
 //! Migrates `--resume` files of releases up to 0.9.0, which hold only a checksum of each case and no copy of it.
 
 use lookback_case_format::case::Case;
-use serde_json::Value;
 
 use crate::resume::state::{CaseProgress, Stage, checksum, hash};
 

@@ -127,6 +127,7 @@ impl Generated {
         if script.program.steps.is_empty() {
             return None;
         }
+        let path = script.origins.iter().find_map(|it| it.path);
         let mut program = script.named(self.id());
         for step in &mut program.steps {
             if let Action::Export(export) = step {
@@ -134,7 +135,6 @@ impl Generated {
             }
         }
         // The first clause gives a case its strength, which must not depend on the step that happens to be the last.
-        let path = script.origins.iter().find_map(|it| it.path);
         if let Some(clause) = path.map(RecoveryPath::guarantee_clause) {
             program.clauses.retain(|it| it != clause);
             program.clauses.insert(0, clause.to_owned());

@@ -8,8 +8,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::pin::pin;
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures::future::{join, maybe_done, select};
@@ -62,13 +62,13 @@ pub struct Search {
     /// How many histories exist at a time. `None` if all are generated before the first one runs, and are kept whole.
     histories_at_once: Option<usize>,
     /// The programs that have begun, by their ids.
-    generated: Mutex<BTreeMap<String, Arc<Case>>>,
+    generated: Mutex<BTreeMap<String, Case>>,
     /// How many programs have been planned since [`Self::take_planned_count`].
     planned_count: AtomicUsize,
 }
 
 /// The programs that have run together, by their ids.
-type Batch = BTreeMap<String, (Arc<Case>, CaseResult)>;
+type Batch = BTreeMap<String, (Case, CaseResult)>;
 
 impl Search {
     pub fn new(seed: u64, wait_s_max: Option<i64>) -> Self {
@@ -105,7 +105,7 @@ impl Search {
     /// The cases of the programs that have begun.
     pub fn into_cases(self) -> Vec<Case> {
         let generated = self.generated.into_inner().unwrap_or_default();
-        generated.into_values().map(Arc::unwrap_or_clone).collect()
+        generated.into_values().collect()
     }
 
     /// Runs probes, and then histories on the `open_paths`. `run` runs a batch of cases concurrently.
@@ -309,10 +309,10 @@ impl Search {
             let mut batch = self.run_cases(Vec::from_iter(program.case()), run).await?;
             for (id, (case, _)) in batch.iter_mut().filter(|(_, (_, result))| result.verdict == Verdict::Pass) {
                 let mut generated = lock(&self.generated);
-                // The case is changed in place only if nothing else refers to it.
+                // The case is changed in place only if no clone shares its program.
                 generated.remove(id);
-                Arc::make_mut(case).drop_items();
-                generated.insert(id.clone(), Arc::clone(case));
+                case.drop_items();
+                generated.insert(id.clone(), case.clone());
             }
             Ok(batch)
         };
@@ -327,9 +327,8 @@ impl Search {
         if cases.is_empty() {
             return Ok(Batch::new());
         }
-        let cases = Vec::from_iter(cases.into_iter().map(Arc::new));
-        lock(&self.generated).extend(cases.iter().map(|case| (case.id.clone(), Arc::clone(case))));
-        let mut results = run(&Vec::from_iter(cases.iter().map(Arc::as_ref))).await?;
+        lock(&self.generated).extend(cases.iter().map(|case| (case.id.clone(), case.clone())));
+        let mut results = run(&Vec::from_iter(&cases)).await?;
         let mut batch = Batch::new();
         for case in cases {
             if let Some(position) = results.iter().position(|it| it.id == case.id) {

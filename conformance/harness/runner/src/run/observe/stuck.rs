@@ -230,7 +230,7 @@ mod tests {
         let operations = Operation::ALL.iter().copied();
         let starting = operations.filter(|it| starts_job(*it));
         for operation in starting.chain([Operation::CreateTable, Operation::DeleteTable]) {
-            let case = plainest_case(operation).expect(operation.name());
+            let case = plainest_case(operation).unwrap_or_else(|| panic!("{operation}"));
             assert!(case.program().has_call(operation), "{operation}");
         }
     }

@@ -54,6 +54,9 @@ fn a_misspelt_field_is_not_a_capability() {
     let declare = |name: &str| UnsupportedCapabilities::declare(&[name.to_owned()], &[]);
     let error = declare("CreateTable.TableKlass").unwrap_err();
     assert!(error.ends_with("did you mean CreateTable.TableClass?"), "{error}");
+    for name in ["CreateTable.", "CreateTable.TAGS"] {
+        assert!(declare(name).is_err(), "{name}");
+    }
     for name in ["CreateTable.TableClass", "CreateTable.NonKeyAttributes", "PutItem.BS"] {
         assert!(declare(name).is_ok(), "{name}");
     }
