@@ -26,6 +26,8 @@ use lookback_case_format::corpus::{Corpus, Source};
 use lookback_command::{CommandError, counted, print_diagnostic};
 use lookback_reproduce::files::Folder;
 
+use crate::run::Explorer;
+
 pub(crate) use case_file::is_as_saved;
 pub use drafts::Drafts;
 pub(crate) use entry::FailingProgram;
@@ -54,7 +56,7 @@ pub struct SaveOptions {
     pub keeps_going: bool,
     /// The maximum number of attempts to shrink one program.
     pub tries_max: u32,
-    /// The limit on the time for shrinking all findings.
+    /// The limit on the time for shrinking all findings in a run without `--minutes`.
     pub duration_max: Option<Duration>,
     /// The cases that the search has saved as it found them (`--regressions`).
     pub drafts: Option<Arc<Drafts>>,
@@ -68,11 +70,12 @@ impl SaveOptions {
         self.target.as_deref().unwrap_or(DEFAULT_TARGET)
     }
 
-    /// Starts a timer of `duration_max` plus `extra`. Returns a function that says whether it has expired.
-    pub(crate) fn time_limit(&self, extra: Duration) -> impl Fn() -> bool + Sync + use<> {
-        let started = Instant::now();
-        let limit = self.duration_max.map(|duration| duration + extra);
-        move || limit.is_some_and(|limit| started.elapsed() >= limit)
+    /// Starts the time for shrinking, and returns a function that says whether it is over. With `--minutes`, shrinking
+    /// gets what is left of them. Otherwise it gets `duration_max`, and the time to confirm its results.
+    pub(crate) fn time_limit(&self, explorer: &Explorer) -> impl Fn() -> bool + Sync + use<> {
+        let own_end = self.duration_max.map(|duration| Instant::now() + duration + explorer.confirmation_time());
+        let end = explorer.settings().ends_at.or(own_end);
+        move || end.is_some_and(|end| Instant::now() >= end)
     }
 
     /// The folder for the cases: the one that the user has named, or else `traces`. `source` says where the corpus is.

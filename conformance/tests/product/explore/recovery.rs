@@ -200,8 +200,15 @@ async fn a_wrong_live_table_is_in_the_table_and_keeps_no_path_from_being_judged(
 }
 
 #[test]
-fn minutes_end_a_run_whose_report_begins_with_the_paths() {
-    let options = "explore --endpoint model --focus recovery --small-data --minutes 0.01";
+fn a_run_whose_minutes_end_before_it_has_judged_its_paths_does_not_pass() {
+    let ran = crate::program::lookback(&["explore", "--endpoint", "model", "--minutes", "0.000001"]);
+    assert_eq!(ran.status, Some(3), "{}", ran.out);
+    assert!(ran.out.contains("--minutes"), "{}", ran.out);
+}
+
+#[test]
+fn steps_end_a_run_before_its_minutes_and_its_report_begins_with_the_paths() {
+    let options = "explore --endpoint model --focus recovery --small-data --minutes 60 --steps 50";
     let ran = crate::program::lookback(&Vec::from_iter(options.split(' ')));
     assert_eq!(ran.status, Some(0), "{}", ran.out);
     let rows = ran.out.lines().take(8);

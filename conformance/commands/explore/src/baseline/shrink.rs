@@ -140,8 +140,7 @@ impl Builds<'_> {
             return Ok(None);
         };
         let explorer = &self.change.explorer;
-        // This starts the timer for shrinking. It allows extra time for rerunning the shrunk case with its full waits.
-        let is_late = options.time_limit(explorer.confirmation_time());
+        let is_late = options.time_limit(explorer);
         let stops = || is_late() || self.is_interrupted();
         let note_progress = |tries, steps| progress.note(tries, steps);
         let limits = explorer.limits(options.tries_max, &stops, &note_progress);

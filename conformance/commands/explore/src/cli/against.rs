@@ -122,9 +122,6 @@ impl ExploreCommand<'_> {
         let mut comparison = self.service_comparison(&builds, services, &searched, seed).await?;
         print(&comparison.opening(columns(), args.verbose));
 
-        for build in both {
-            self.restart_time_limit_for_shrinking(&build.explorer);
-        }
         let (options, origin) = (args.save_options(), origin(seed));
         let progress = ShrinkProgress::default();
         let source = &self.corpus_source;

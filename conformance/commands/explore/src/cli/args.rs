@@ -149,14 +149,13 @@ pub struct ExploreArgs {
     /// faults and 1000 on a real clock]
     #[arg(long, value_name = "N")]
     pub steps: Option<u64>,
-    /// Run for about this time, including shrinking, or until --steps; without a baseline, continue after a failure
+    /// Run for at most this time, including shrinking, or until --steps; without a baseline, continue after a failure
     ///
-    /// The last fifth is for shrinking. With --focus all, recovery programs get three quarters of the rest. When the
-    /// time is up, a run still checks each kind of recovery once and confirms its failures. It gives up when it has
-    /// waited 30 s for one job or start, and at the latest after N more minutes, or 10 if that is longer. What is left
-    /// is not judged. Shrinking then has N minutes of its own, at least one, and on a real clock three times --max-wait
-    /// more; its last try ends by the same rule. The first start of a service, and its first restart, always have 180 s
-    /// each.
+    /// The search ends after four fifths, of which recovery programs get three quarters with --focus all. The run then
+    /// checks each kind of recovery that it has not come to, confirms its failures, and shrinks them in the time that is
+    /// left. It ends within a tenth of N after that. What it has not finished is not judged, and a failure that it has
+    /// not shrunk is saved whole. Only the first start of a service, its first restart, an item program that has begun
+    /// and the clean-up of an --endpoint can take longer.
     #[arg(long, value_name = "N", value_parser = lookback_setup::values::minutes, conflicts_with_all = ["expectations", "aws", "report"])]
     pub(crate) minutes: Option<f64>,
     /// Continue after a new difference, and group differences by cause

@@ -146,8 +146,6 @@ impl ExploreCommand<'_> {
         let mut comparison = self.comparison(&builds, &searched, seed, &mut monitor).await?;
         print_verbatim(&comparison.text(columns()));
 
-        self.restart_time_limit_for_shrinking(&change.explorer);
-        self.restart_time_limit_for_shrinking(&baseline.explorer);
         let saved = self.shrink_regressions(&builds, seed, &mut monitor).await;
         // The reports are written even if a case could not be saved.
         self.add_saved(&mut comparison, saved.as_deref().unwrap_or_default());

@@ -137,7 +137,6 @@ impl ExploreCommand<'_> {
         let failures = RefCell::new(Failures::of(run));
         let mut save_result = Ok(());
         if !run.items.interrupted {
-            self.restart_time_limit_for_shrinking(explorer);
             let saving = saver.save(explorer, pair, plan, &control.ended, |event| {
                 failures.borrow_mut().note(event);
             });

@@ -16,7 +16,6 @@ use lookback_traffic::program::Programs;
 
 use super::ExploreCommand;
 use super::services::OpenedService;
-use crate::run::Explorer;
 use crate::settings::{CampaignControl, ItemSettings, Settings};
 
 /// The default number of concurrent item programs. Programs that share a movable clock run one at a time instead.
@@ -33,12 +32,9 @@ impl ExploreCommand<'_> {
         )?;
         self.apply_expectations(&mut settings);
         if let Some(budget) = self.args.time_budget() {
-            // With `--minutes`, the run should end at `end`. It may overrun that by `excess_max` for work that its
-            // verdict needs.
-            let end = self.started + budget.whole;
             settings.searches_until = Some(self.started + budget.for_recovery);
-            settings.ends_at = Some(end);
-            settings.shared.time_limit.set(end.into(), budget.excess_max);
+            settings.ends_at = Some(self.started + budget.whole);
+            settings.shared.time_limit.set((self.started + budget.limit).into());
         }
         Ok(settings)
     }
@@ -53,19 +49,6 @@ impl ExploreCommand<'_> {
         } else {
             settings.avoided = self.expectations.avoided_features(settings.seed);
         }
-    }
-
-    /// With `--minutes`, restarts the time limit for shrinking, so that a search that overran does not take time from
-    /// it.
-    pub(super) fn restart_time_limit_for_shrinking(&self, explorer: &Explorer) {
-        let Some(budget) = self.args.time_budget() else {
-            return;
-        };
-        let Some(shrinking_time) = self.args.save_options().duration_max else {
-            return;
-        };
-        let end = tokio::time::Instant::now() + shrinking_time + explorer.confirmation_time();
-        explorer.time_limit().set(end, budget.excess_max);
     }
 
     /// The progress and the limits of the item programs.

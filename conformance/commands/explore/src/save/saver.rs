@@ -197,7 +197,7 @@ impl<'a> Saver<'a> {
         if tasks.is_empty() {
             return Ok(());
         }
-        let is_late = &self.options.time_limit(explorer.confirmation_time());
+        let is_late = &self.options.time_limit(explorer);
         let corpus = &clauses(&self.source)?;
         let shrinker = &FindingShrinker {
             explorer,

@@ -112,12 +112,11 @@ fn complaint(row: &Row) -> Option<String> {
     let is_right = match (row.defect, &*status) {
         (Defect::None, "0") => true,
         (Defect::None, "3") => {
-            row.lacks_an_operation || (row.has_time_limit && row.is_slow && row.tool != Tool::Explore)
+            row.lacks_an_operation || (row.has_time_limit && (row.is_slow || row.tool == Tool::Explore))
         }
         (Defect::None, _) => false,
         (_, "0") => is_excused,
         // Only a row that may not have come to the defect can be without a verdict.
-        (Defect::StoresNothing, "3") if row.has_time_limit => true,
         (_, "3") => row.may_leave_out_paths(),
         (_, status) => status == "1",
     };

@@ -77,9 +77,9 @@ impl Row {
         }
     }
 
-    /// Whether a path may rightly stay unjudged. For `explore`, `--minutes` is no such reason.
+    /// Whether a path may rightly stay unjudged.
     pub fn may_leave_out_paths(&self) -> bool {
-        self.lacks_an_operation || (self.has_time_limit && self.tool != Tool::Explore)
+        self.lacks_an_operation || self.has_time_limit
     }
 
     /// Whether the command has these options together, and asks for what the defect strikes.

@@ -139,6 +139,6 @@ async fn minutes_end_a_restart_that_hangs_and_nothing_passes() {
     let (service, _disk) = durable("").await;
     let folder = tempdir().unwrap();
     let command = counting(&folder, "if [ $n -ge 3 ]; then exec sleep 6000; fi", &service);
-    let options = "--persistent --seed 1 --jobs 1 --small-data --lacks backups,pitr,imports,ttl --minutes 0.001";
+    let options = "--persistent --seed 1 --jobs 1 --small-data --lacks backups,pitr,imports,ttl --minutes 0.2";
     assert_ends_with(&run("explore", &command, options), 3, "the time of --minutes ran out");
 }

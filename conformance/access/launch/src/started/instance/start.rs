@@ -15,7 +15,7 @@ use lookback_client::time_limit::GIVEN_UP;
 use lookback_client::wait::Wait;
 use lookback_command::{CommandError, is_interrupted};
 use tokio::io::AsyncReadExt as _;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{sleep, timeout};
 
 use super::recipe::{Failure, FailureKind, OUTPUT_EDGE_LINES, Recipe};
 use super::{History, Instance, OutageKind, POLL_INTERVAL, lock};
@@ -43,11 +43,10 @@ impl History {
         }
     }
 
-    /// Completes, with the reason, when the run no longer waits for a start or a stop that begins now.
+    /// Completes, with the reason, when the run no longer waits for a start or a stop.
     pub(super) async fn until_abandoned(&self) -> &'static str {
-        let began_at = Instant::now();
         while !is_interrupted() {
-            if lock(&self.time_limit).ends_wait(began_at) {
+            if lock(&self.time_limit).ends_work() {
                 return GIVEN_UP;
             }
             sleep(4 * POLL_INTERVAL).await;

@@ -22,8 +22,8 @@ pub(in crate::cli) struct TimeBudget {
     pub for_recovery: Duration,
     pub for_search: Duration,
     pub whole: Duration,
-    /// How far the run may overrun `whole` to finish the work that its verdict needs.
-    pub excess_max: Duration,
+    /// When the run abandons whatever it is still doing.
+    pub limit: Duration,
 }
 
 /// The share of `--minutes` that is reserved for shrinking.
@@ -32,11 +32,8 @@ const SHARE_OF_SHRINKING: f64 = 0.2;
 const SHARE_OF_RECOVERY: f64 = 0.75;
 /// The time limit for all shrinking without `--minutes`.
 const SHRINKING_MAX: Duration = Duration::from_secs(600);
-/// The minimum time limit for shrinking with `--minutes`.
-const SHRINKING_MIN: Duration = Duration::from_secs(60);
-/// The minimum overrun allowed beyond `--minutes`. On a real clock, even a short run needs several one-minute waits for
-/// its verdict.
-const EXCESS_MIN: Duration = Duration::from_secs(600);
+/// The share of `--minutes` by which the last test may overrun them. As much again is left for stopping the service.
+const SHARE_OF_OVERRUN: f64 = 0.05;
 /// A step count that no run reaches, used when only `--minutes` limits the run.
 const STEPS_WITHOUT_LIMIT: u64 = 1 << 56;
 const DEFAULT_STEPS: u64 = 10_000;
@@ -158,27 +155,13 @@ impl ExploreArgs {
 
     /// How the time of `--minutes` is divided.
     pub(in crate::cli) fn time_budget(&self) -> Option<TimeBudget> {
-        let whole = self.allotted_time()?;
+        let whole = Duration::from_secs_f64(self.minutes? * 60.0);
         let for_search = if self.shrink_count() > 0 { whole.mul_f64(1.0 - SHARE_OF_SHRINKING) } else { whole };
         let for_recovery = match self.focus() {
             Ok(Focus::All) => for_search.mul_f64(SHARE_OF_RECOVERY),
             _ => for_search,
         };
-        Some(TimeBudget { for_recovery, for_search, whole, excess_max: whole.max(EXCESS_MIN) })
-    }
-
-    /// The value of `--minutes`.
-    fn allotted_time(&self) -> Option<Duration> {
-        Some(Duration::from_secs_f64(self.minutes? * 60.0))
-    }
-
-    /// The time limit for all shrinking, counted from its start. With `--minutes`, it is that whole time again, and not
-    /// only the share that the search has left for shrinking.
-    fn shrinking_time(&self) -> Duration {
-        match self.allotted_time() {
-            Some(time) => time.max(SHRINKING_MIN),
-            None => SHRINKING_MAX,
-        }
+        Some(TimeBudget { for_recovery, for_search, whole, limit: whole.mul_f64(1.0 + SHARE_OF_OVERRUN) })
     }
 
     /// How many findings are shrunk: `--shrink`, or its default. The first option that applies decides, so
@@ -209,7 +192,7 @@ impl ExploreArgs {
             // Unlike `self.keeps_going()`, this ignores `--update-expectations`, as `shrink_count` does.
             keeps_going: self.keep_going || self.is_long_run(),
             tries_max: self.shrink_tries,
-            duration_max: Some(self.shrinking_time()),
+            duration_max: Some(SHRINKING_MAX),
             ..save::SaveOptions::default()
         }
     }

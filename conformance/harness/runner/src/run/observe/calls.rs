@@ -1,11 +1,8 @@
 //! The state that a running case keeps from one request to the next.
 
-use std::sync::Arc;
-
 use lookback_case_format::case::fault::Fault;
 use lookback_client::Request;
 use lookback_findings::finding::StepId;
-use tokio::time::Instant;
 
 use super::detour::Detours;
 use super::meanwhile::Meanwhile;
@@ -20,8 +17,6 @@ pub type Exchange = (Request, Option<Answer>);
 #[derive(Default)]
 pub struct Calls {
     pub last_exchange: Option<Exchange>,
-    /// The last request, if its response showed work in progress, and since when it has got such responses.
-    pub awaited: Option<(Arc<Request>, Instant)>,
     /// When an injected fault last closed a connection, and at which step.
     pub last_cut: Option<(std::time::Instant, StepId)>,
     /// The fault that the next request of the current step gets.
@@ -46,13 +41,5 @@ impl Calls {
     /// The last request with its response, if it has got one.
     pub fn last_answered(&self) -> Option<(&Request, &Answer)> {
         self.last_request().zip(self.last_answer())
-    }
-
-    /// Since when the case has been polling with this request for work in progress; the present if it has not.
-    pub fn awaited_since(&self, request: &Request) -> Instant {
-        match &self.awaited {
-            Some((last, since)) if last.operation == request.operation && last.body == request.body => *since,
-            _ => Instant::now(),
-        }
     }
 }

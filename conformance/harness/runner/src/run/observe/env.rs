@@ -98,12 +98,7 @@ impl<'a> Env<'a> {
         if self.options.has_to_stop() {
             return Err(Stop::Indeterminate("interrupted".into()));
         }
-        self.check_wait(Instant::now())
-    }
-
-    /// Ends the case if the time limit of the run allows no more of a wait that began at this time.
-    pub fn check_wait(&self, began_at: Instant) -> Result<(), Stop> {
-        if self.shared().time_limit.ends_wait(began_at) {
+        if self.shared().time_limit.ends_work() {
             return Err(Stop::Indeterminate(GIVEN_UP.into()));
         }
         Ok(())

@@ -15,7 +15,6 @@ use serde_json::Value;
 
 use super::detour::waits_for_busy_table;
 use super::faults::job_arn;
-use super::overtime::work_in_progress;
 use super::propagation;
 use super::session::Session;
 use super::source_scan::before_request;
@@ -86,8 +85,6 @@ impl Session<'_> {
     /// idempotent, and `written` says which responses the step expects, so that those are not retried.
     pub async fn exchange(&mut self, request: &Request, written: Option<Expects<'_>>) -> Result<Answer, Stop> {
         self.env.check_interrupted()?;
-        let awaited_since = self.calls.awaited_since(request);
-        self.env.check_wait(awaited_since)?;
         self.env.check_offered(request)?;
         if self.env.buckets().is_ok_and(|it| it.are_prefixes()) && needs_own_bucket(request) {
             return Err(Stop::Unsupported(Prerequisite::DedicatedBucket.reason()));
@@ -114,8 +111,6 @@ impl Session<'_> {
             self.note_fields(request.operation, found);
         }
         self.resources.jobs.note(self.env, request, &answer);
-        let work = work_in_progress(request.operation, &answer);
-        self.calls.awaited = work.map(|_| (shared.clone(), awaited_since));
         if is_of_step {
             self.note_response(request, &answer);
         }
