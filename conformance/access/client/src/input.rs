@@ -14,15 +14,18 @@
 
 use std::fmt;
 use std::ops::Deref;
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 use serde_json::Value;
 
 use crate::Operation;
 
-/// The bytes of a request's body.
+/// The bytes of a request's body. Its clones share them, and what has been parsed.
 #[derive(Clone, Default)]
-pub struct Body {
+pub struct Body(Arc<Content>);
+
+#[derive(Default)]
+struct Content {
     bytes: Vec<u8>,
     /// Parsed on first use, because most requests are item writes, whose `Input` is never needed.
     input: OnceLock<Box<Input>>,
@@ -30,19 +33,19 @@ pub struct Body {
 
 impl Body {
     pub fn input(&self) -> &Input {
-        self.input.get_or_init(|| Box::new(Input::of(&self.json())))
+        self.0.input.get_or_init(|| Box::new(Input::of(&self.json())))
     }
 
     /// The whole body, for code that shows it, or sends a changed copy. Null if it is not JSON.
     pub fn json(&self) -> Value {
         // `from_slice` would be compiled here, and so without optimisation in a debug build.
-        str::from_utf8(&self.bytes).unwrap_or_default().parse().unwrap_or_default()
+        str::from_utf8(&self.0.bytes).unwrap_or_default().parse().unwrap_or_default()
     }
 }
 
 impl From<Vec<u8>> for Body {
     fn from(bytes: Vec<u8>) -> Self {
-        Self { bytes, input: OnceLock::new() }
+        Self(Arc::new(Content { bytes, input: OnceLock::new() }))
     }
 }
 
@@ -56,19 +59,19 @@ impl Deref for Body {
     type Target = Vec<u8>;
 
     fn deref(&self) -> &Vec<u8> {
-        &self.bytes
+        &self.0.bytes
     }
 }
 
 impl PartialEq for Body {
     fn eq(&self, other: &Self) -> bool {
-        self.bytes == other.bytes
+        self.0.bytes == other.0.bytes
     }
 }
 
 impl fmt::Debug for Body {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        String::from_utf8_lossy(&self.bytes).fmt(out)
+        String::from_utf8_lossy(&self.0.bytes).fmt(out)
     }
 }
 

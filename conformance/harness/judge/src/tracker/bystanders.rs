@@ -26,15 +26,14 @@ impl TableTracker {
 
     /// The bystanders of a request that deletes a backup or a table.
     pub fn bystanders_of_removal(&self, request: &Request) -> Vec<Bystander> {
-        let input = request.input();
         match request.operation {
             DeleteBackup => {
-                let backed_up = input.backup_arn.as_ref().and_then(|it| self.backups.get(it)?.last());
+                let backed_up = request.input().backup_arn.as_ref().and_then(|it| self.backups.get(it)?.last());
                 let table = backed_up.and_then(|it| self.current(*it));
                 self.steady(table.map(|it| (it, Blamed::Path(RecoveryPath::Backup))))
             }
             DeleteTable => {
-                let deleted = input.table_name.as_ref().and_then(|it| self.state_for(request.caller, it));
+                let deleted = request.input().table_name.as_ref().and_then(|it| self.state_for(request.caller, it));
                 // A copy may share its items with its source.
                 let source = deleted.and_then(|it| self.source_of(it));
                 let source = source.and_then(|it| Some((self.current(*it.states.last()?)?, Blamed::Path(it.path))));
