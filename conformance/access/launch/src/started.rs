@@ -233,6 +233,11 @@ impl Launcher {
         *instance::lock(&self.history.time_limit) = limit;
     }
 
+    /// Whether that time limit has ended the run.
+    pub fn has_given_up(&self) -> bool {
+        instance::lock(&self.history.time_limit).has_given_up()
+    }
+
     /// Starts another instance, if need be on other ports than at the first try.
     ///
     /// # Errors

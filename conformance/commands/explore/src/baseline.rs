@@ -165,7 +165,7 @@ impl<'a> Builds<'a> {
     }
 
     /// Whether the time limit has cut short some work on either build.
-    fn has_given_up(&self) -> bool {
+    pub(crate) fn has_given_up(&self) -> bool {
         let builds = [self.change, self.baseline];
         builds.iter().any(|it| it.explorer.time_limit().has_given_up())
     }

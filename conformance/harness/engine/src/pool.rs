@@ -258,7 +258,7 @@ impl Pool {
         let mut state = self.state();
         let are_others_left = has_fallback || state.lent_count > 1 || !state.available.is_empty();
         let was_reported = std::mem::replace(&mut state.cannot_grow, true) && are_others_left;
-        if !was_reported && !is_interrupted() {
+        if !was_reported && !is_interrupted() && !launcher.has_given_up() {
             let advice = match are_others_left {
                 true => {
                     "If instances cannot run side by side, put {port} into the names of their files, or give --jobs 1. "

@@ -203,7 +203,8 @@ async fn a_wrong_live_table_is_in_the_table_and_keeps_no_path_from_being_judged(
 fn a_run_whose_minutes_end_before_it_has_judged_its_paths_does_not_pass() {
     let ran = crate::program::lookback(&["explore", "--endpoint", "model", "--minutes", "0.000001"]);
     assert_eq!(ran.status, Some(3), "{}", ran.out);
-    assert!(ran.out.contains("--minutes"), "{}", ran.out);
+    assert!(ran.out.contains("left out by --minutes: "), "{}", ran.out);
+    assert!(!ran.out.contains("--focus") && !ran.out.contains("--lacks"), "{}", ran.out);
 }
 
 #[test]

@@ -226,6 +226,7 @@ impl ExploreCommand<'_> {
             }
         };
         monitor.watch(progress, search).await?;
+        summary.has_left_no_time_for_items = builds.has_given_up() && args.focus()? != Focus::Recovery;
         Ok(summary)
     }
 

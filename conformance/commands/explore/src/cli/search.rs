@@ -223,6 +223,7 @@ impl ExploreCommand<'_> {
         }
         if explorer.time_limit().has_given_up() {
             summary.not_compared.push(GIVEN_UP.to_owned());
+            summary.has_left_no_time_for_items = self.args.focus()? != Focus::Recovery;
         }
         sdk.report(&mut summary, &explorer.settings().gate);
         // On AWS, the programs that test for features end before their restores finish, so their tables are not really

@@ -207,6 +207,7 @@ pub(crate) fn coverage(recovery: &RecoverySummary, item_program_count: u64) -> E
         evidence.add(case_id, Coverage::missing("it needs a restart", "add --persistent"));
     }
     let of_items = match item_program_count {
+        0 if recovery.has_left_no_time_for_items => Coverage::left_out("--minutes"),
         0 => Coverage::left_out("--focus"),
         _ => Coverage::Judged,
     };

@@ -35,6 +35,7 @@ pub fn of_crash(run: &CaseResult) -> Option<Coverage> {
 pub fn of_ending(path: RecoveryPath, verdict: Verdict, reason: &Reason) -> Coverage {
     let path = path.subject();
     match reason.kind {
+        ReasonKind::MinutesOver => Coverage::missing(plain_names(reason), "give more --minutes"),
         kind if verdict == Verdict::Indeterminate => {
             let advice = match kind {
                 ReasonKind::RunTimeLimit => "run again with a higher --max-wait",

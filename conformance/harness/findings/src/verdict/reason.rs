@@ -18,6 +18,8 @@ pub struct Reason {
 pub enum ReasonKind {
     /// The run's time limit ended a poll before the case's own limit.
     RunTimeLimit,
+    /// The `--minutes` of the whole run were over.
+    MinutesOver,
     /// A suspended case was resumed too late for its failure to count.
     ResumedLate,
     /// No process of the service could be had for the case.
@@ -86,7 +88,7 @@ impl ReasonKind {
             Self::Refused(operation) => operation,
             Self::NoS3 => "no S3 at ",
             Self::NoBucket => "cannot create a bucket: ",
-            Self::RequestFailed | Self::Other => "",
+            Self::MinutesOver | Self::RequestFailed | Self::Other => "",
         }
     }
 

@@ -324,6 +324,9 @@ pub struct RecoverySummary {
     #[serde(rename = "only_probes_by")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) option_that_left_only_probes: Option<String>,
+    /// Whether item programs were asked for, but `--minutes` ended before their turn.
+    #[serde(skip)]
+    pub(crate) has_left_no_time_for_items: bool,
     /// How many faults were injected, of each kind that was asked for.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) faults: BTreeMap<Fault, u64>,

@@ -5,11 +5,10 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use lookback_case_format::program::Program;
 use lookback_client::s3::Buckets;
-use lookback_client::time_limit::GIVEN_UP;
 use lookback_client::wait::Wait;
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
 use lookback_differential_fields::fields::LiveService;
-use lookback_findings::verdict::reason::Prerequisite;
+use lookback_findings::verdict::reason::{Prerequisite, ReasonKind};
 use lookback_judge::journal::{Fact, Stop};
 use lookback_launch::started::Instance;
 use lookback_stored_files::recording::JournalWriter;
@@ -99,7 +98,9 @@ impl<'a> Env<'a> {
             return Err(Stop::Indeterminate("interrupted".into()));
         }
         if self.shared().time_limit.ends_work() {
-            return Err(Stop::Indeterminate(GIVEN_UP.into()));
+            return Err(Stop::Indeterminate(
+                ReasonKind::MinutesOver.because("--minutes ended before the service had finished"),
+            ));
         }
         Ok(())
     }
