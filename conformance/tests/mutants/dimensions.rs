@@ -172,8 +172,10 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
             let result = control::judge(&mutant, &[control::case(corpus, id)]).remove(0);
             let summary = control::summary(&result);
             assert_eq!(control::blamed_paths(&result), [path].into(), "{summary}");
-            let whys = control::findings(&result).into_iter().filter_map(words::insight);
-            let whys = Vec::from_iter(whys);
+            let mut findings = control::findings(&result);
+            // The first comparison may have too few wrong items for a pattern, and only a later one name the cause.
+            findings.sort_by_key(|it| !words::names_cause(it));
+            let whys = Vec::from_iter(findings.into_iter().filter_map(words::insight));
             assert!(whys.first().is_some_and(|it| it.contains(why)), "{whys:?}: {summary}");
         })
     });

@@ -22,6 +22,10 @@ fn edited_case(case: &Case, edit: fn(&mut serde_json::Value)) -> Case {
     load::of_file(&case.id, file).unwrap()
 }
 
+fn add_step(file: &mut serde_json::Value) {
+    file["steps"].as_array_mut().unwrap().push(json!({ "call": "ListTables" }));
+}
+
 /// The file as an earlier release would have written it.
 fn without_what_ran(mut known: Expectations) -> Expectations {
     known.ran.clear();
@@ -100,7 +104,7 @@ async fn only_a_case_that_is_newer_than_the_file_and_loses_nothing_may_fail() {
     for (name, known, expected) in [
         ("added", &lacks_case, 0),
         ("added, and another updated", &partly_updated, 0),
-        ("changed", &edited(|it| it["steps"][0]["within_s"] = json!(1)), 1),
+        ("changed", &edited(add_step), 1),
         ("reworded", &edited(|it| it["title"] = json!("t")), 1),
         ("left out of the update", &expectations_from(&other), 1),
         ("older file", &without_what_ran(lacks_case.clone()), 3),
@@ -179,7 +183,7 @@ async fn the_known_failure_of_an_improved_case_hides_no_further_difference() {
     let no_status: Defect = |_, body| remove_member(body, "/TableDescription", "TableStatus");
     let (before, worse) = (run(&[no_summary], ID).await, run(&[no_summary, no_status], ID).await);
     let mut earlier = CORPUS.part(|it| it.id == ID);
-    earlier.cases[0] = edited_case(&earlier.cases[0], |it| it["steps"][0]["within_s"] = json!(1));
+    earlier.cases[0] = edited_case(&earlier.cases[0], add_step);
     let mut known = Expectations::default();
     known.record(&before, &earlier.cases, &CORPUS.ids(), "unused", "2026-01-01");
     assert_eq!([&before, &worse].map(|it| status(it, &known)), [0, 3]);
