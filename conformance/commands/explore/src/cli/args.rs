@@ -152,10 +152,10 @@ pub struct ExploreArgs {
     /// Run for at most this time, including shrinking, or until --steps; without a baseline, continue after a failure
     ///
     /// The search ends after four fifths, of which recovery programs get three quarters with --focus all. The run then
-    /// checks each kind of recovery that it has not come to, confirms its failures, and shrinks them in the time that is
-    /// left. It ends within a tenth of N after that. What it has not finished is not judged, and a failure that it has
-    /// not shrunk is saved whole. Only the first start of a service, its first restart, an item program that has begun
-    /// and the clean-up of an --endpoint can take longer.
+    /// checks each kind of recovery that it has not come to, confirms its failures, and shrinks them in the time that
+    /// is left. It exceeds N by at most a tenth, or on a busy machine by a few seconds more. What it has not finished
+    /// is not judged, and a failure that it has not shrunk is saved whole. Only the first start of a service, its first
+    /// restart, an item program that has begun and the clean-up of an --endpoint can take longer.
     #[arg(long, value_name = "N", value_parser = lookback_setup::values::minutes, conflicts_with_all = ["expectations", "aws", "report"])]
     pub(crate) minutes: Option<f64>,
     /// Continue after a new difference, and group differences by cause
